@@ -74,7 +74,35 @@ void ClockModel::update(const ClockSample& sample) {
       static_cast<Nanoseconds>(std::ceil(widest_ns)) + 1);
   const SampleVerdict verdict =
       much_worse_than_usual(error) ? SampleVerdict::kSpared : estimate(sample, half_ns, error);
-  bound(ticks, Interval::around(sample.tai_ns, error), verdict);
+  const Interval stated = Interval::around(sample.tai_ns, error);
+  if (sample.is_disputed && !is_disputed_) begin_dispute(ticks, stated);
+  is_disputed_ = sample.is_disputed;
+  bound(ticks, stated, verdict);
+  if (undisputed_) follow_dispute(ticks);
+}
+
+// The earlier samples may be false, and so may the rate that was learned from them.
+void ClockModel::begin_dispute(std::uint64_t ticks, const Interval& sample) {
+  if (!young_ && !undisputed_) undisputed_ = trusted_;
+  trusted_.widen(ticks, sample);
+  rival_.widen(ticks, sample);
+}
+
+// A bound that widens at one end and then narrows at the other has stepped, without a gap.
+void ClockModel::follow_dispute(std::uint64_t ticks) {
+  const Interval before = undisputed_->at(ticks);
+  const bool has_stepped = !before.overlaps(trusted_.at(ticks));
+  if (has_stepped) count_step(before, trusted_.at(ticks));
+  if (has_stepped || (!is_disputed_ && !has_rival_ && unproven_ == 0)) undisputed_.reset();
+}
+
+// In doubt the count errs forward.
+void ClockModel::count_step(const Interval& from, const Interval& to) {
+  const Nanoseconds jump_ns = to.earliest - from.earliest;
+  const Nanoseconds back_ns = from.earliest - to.latest;  // at least
+  jumped_ahead_ns_ =
+      saturating_add(jumped_ahead_ns_, jump_ns > 0 ? jump_ns : -std::max<Nanoseconds>(back_ns, 0));
+  ++counts_.steps;
 }
 
 // A source that suddenly admits to a far larger error has lost its reference: its time still bounds
@@ -161,12 +189,9 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
 void ClockModel::end_run(std::uint64_t ticks, const Interval& proven, bool contradicts,
                          SampleVerdict verdict) {
   if (contradicts) {
-    const Nanoseconds jump_ns = rival_.at(ticks).earliest - trusted_.at(ticks).earliest;
-    const Nanoseconds back_ns = trusted_.at(ticks).earliest - rival_.at(ticks).latest;  // at least
-    jumped_ahead_ns_ = saturating_add(jumped_ahead_ns_,
-                                      jump_ns > 0 ? jump_ns : -std::max<Nanoseconds>(back_ns, 0));
+    count_step(undisputed_.value_or(trusted_).at(ticks), rival_.at(ticks));
+    undisputed_.reset();
     trusted_ = rival_;
-    ++counts_.steps;
     settle_bound(ticks);
   } else if ((unproven_ != 0 || verdict == SampleVerdict::kStepped) &&
              trusted_.agrees(ticks, proven)) {
@@ -226,8 +251,8 @@ ClockState ClockModel::state() const {
   if (young_ || hard().half_width() > options_.lost_half_width_ns) return ClockState::kLost;
   if (suspicious_ && unproven_ == 0) return ClockState::kSuspect;
   const double age = span_ns(good_ticks_, ticks_);
-  return age > static_cast<double>(options_.holdover_after_ns) ? ClockState::kHoldover
-                                                               : ClockState::kSync;
+  if (age > static_cast<double>(options_.holdover_after_ns)) return ClockState::kHoldover;
+  return is_disputed_ ? ClockState::kSuspect : ClockState::kSync;
 }
 
 // White noise in the readings is either the source's, and no error of the forecast, or the local

@@ -2,10 +2,11 @@
 // out; it combines a hard bound, which uses no statistics, and a statistical estimator. Pure: ticks
 // and samples are arguments. Owned by the clock thread. Invariant: the published hard bound
 // contains TAI whenever the source keeps within its stated error. If a sample contradicts the
-// bound, the bound widens to cover both.
+// bound, or is disputed, the bound widens to cover both.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "src/clock/estimator.hpp"
@@ -63,6 +64,8 @@ class ClockModel {
   [[nodiscard]] ClockStatus status() const;
   [[nodiscard]] const ClockStatus& counts() const { return counts_; }  // its counters alone
   [[nodiscard]] ClockState state() const;
+  // True until enough samples in a row have agreed.
+  [[nodiscard]] bool is_young() const { return young_; }
   [[nodiscard]] const OffsetEstimator& estimator() const { return estimator_; }
   // The estimator's forecast of TAI minus local time, steering included, by the model that has
   // proved best for `ahead_s`.
@@ -74,6 +77,9 @@ class ClockModel {
                                        Nanoseconds error_ns);
   [[nodiscard]] bool much_worse_than_usual(Nanoseconds error_ns);
   void bound(std::uint64_t ticks, const Interval& sample, SampleVerdict verdict);
+  void begin_dispute(std::uint64_t ticks, const Interval& sample);
+  void follow_dispute(std::uint64_t ticks);
+  void count_step(const Interval& from, const Interval& to);
   void end_run(std::uint64_t ticks, const Interval& proven, bool contradicts,
                SampleVerdict verdict);
   void settle_bound(std::uint64_t ticks);
@@ -85,8 +91,10 @@ class ClockModel {
   ClockModelOptions options_;
   HardBound trusted_;  // intersection of the samples that agreed
   HardBound rival_;    // bound of the suspect samples since the last one that agreed
+  std::optional<HardBound> undisputed_;  // trusted_ as it was before a dispute of the sources
   OffsetEstimator estimator_;
   bool begun_ = false;
+  bool is_disputed_ = false;  // the latest sample
   bool has_rival_ = false;
   bool suspicious_ = false;  // the rival is more than jitter
   int contradicted_ = 0;     // consecutive suspect samples; while young_, consecutive agreeing ones

@@ -27,7 +27,7 @@ TurnForecast::Words words_of(const ClockTurn& turn) {
   words[kEstimate] = turn.decision.estimate_ns - words[kTai];
   words[kMaxError] = sample.max_error_ns;
   words[kFlags] = kSynchronized * sample.synchronized | kDisrupted * turn.disrupted |
-                  kMeasured * turn.measured |
+                  kMeasured * turn.measured | kDisputed * sample.is_disputed |
                   (turn.by_first_model ? std::uint64_t{0} : kSecondModel);
   words[kOffset] = turn.offset_ns;
   words[kPathDelay] = turn.path_delay_ns;

@@ -85,7 +85,13 @@ class TurnForecast {
     kSteps,
     kWords
   };
-  enum Flag : std::uint64_t { kSynchronized = 1, kDisrupted = 2, kMeasured = 4, kSecondModel = 8 };
+  enum Flag : std::uint64_t {
+    kSynchronized = 1,
+    kDisrupted = 2,
+    kMeasured = 4,
+    kSecondModel = 8,
+    kDisputed = 16
+  };
   using Words = std::array<std::uint64_t, kWords>;
 
   // Of `words`, only those before `word` are used.

@@ -23,6 +23,8 @@ struct ClockSample {
   double noise_ns = 0.0;      // scatter of one reading, standard deviation; 0 = not known
   double steering_ppb = 0.0;  // frequency adjustment that the source's servo applies now
   bool synchronized = false;  // the source says that it follows a reference
+  // Two sources contradict each other. This sample covers both, and earlier ones may be false.
+  bool is_disputed = false;
 };
 
 // The grandmaster or server that a clock's keeper follows. Offsets and frequency errors, here and

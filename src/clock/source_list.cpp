@@ -3,9 +3,23 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/assert.hpp"
 #include "src/clock/witness.hpp"
 
 namespace driftlock {
+namespace {
+
+std::string in_ms(Nanoseconds span_ns) {
+  const Nanoseconds half_ns = span_ns < 0 ? -kMillisecond / 2 : kMillisecond / 2;
+  return std::to_string(saturating_add(span_ns, half_ns) / kMillisecond) + " ms";
+}
+
+}  // namespace
+
+void SourceList::add(std::unique_ptr<ClockSource> source) {
+  DRIFTLOCK_ASSERT(entries_.size() < 2);
+  entries_.push_back({std::move(source)});
+}
 
 void SourceList::Entry::refute(std::string why) {
   sample.reset();
@@ -61,14 +75,27 @@ bool SourceList::has_common_time(const Entry& entry) const {
 void SourceList::judge_jump(Entry& entry) {
   if (!entry.sample || !common_) return;
   const WitnessVerdict jump = compare_with_witness(*entry.sample, *common_, options_.ns_per_tick);
-  if (jump.apart_ns == 0 || std::abs(jump.difference_ns) < options_.far_ns ||
-      std::ranges::none_of(entries_, std::bind_front(&SourceList::has_common_time, this))) {
-    return;
+  if (jump.apart_ns == 0 || std::abs(jump.difference_ns) < options_.far_ns) return;
+  if (std::ranges::any_of(entries_, std::bind_front(&SourceList::has_common_time, this))) {
+    entry.has_jumped = true;
+  } else if (!entry.has_jumped) {
+    for (Entry& each : entries_) each.has_jumped = false;  // neither keeps the common time
   }
-  contradiction_ = entry.source->name() + " has jumped by " +
-                   std::to_string(jump.difference_ns / kMillisecond) +
-                   " ms, and counts again once the other source agrees";
-  entry.refute(contradiction_);
+}
+
+// While only one source answers, its own jumps tell what has become of the difference.
+void SourceList::follow_dispute(const Entry& entry, bool is_first) {
+  if (!dispute_ || !entry.sample || !entry.last) return;
+  const WitnessVerdict jump =
+      compare_with_witness(*entry.sample, *entry.last, options_.ns_per_tick);
+  if (jump.apart_ns == 0) return;
+  dispute_->difference_ns += is_first ? jump.difference_ns : -jump.difference_ns;
+  if (std::abs(dispute_->difference_ns) <= 2 * dispute_->errors_ns) end_dispute();
+}
+
+void SourceList::end_dispute() {
+  dispute_.reset();
+  for (Entry& entry : entries_) entry.has_jumped = false;
 }
 
 void SourceList::follow_common_time() {
@@ -81,22 +108,65 @@ void SourceList::follow_common_time() {
 }
 
 void SourceList::compare(Entry& first, Entry& other) {
-  if (!first.sample || !other.sample) return;
   const WitnessVerdict verdict =
       compare_with_witness(*first.sample, *other.sample, options_.ns_per_tick);
   first.evidence.upstreams.push_back(
       {other.source->name(), "witness", static_cast<double>(verdict.difference_ns)});
-  if (verdict.apart_ns == 0) return;
-  const Nanoseconds apart_ms = (std::abs(verdict.difference_ns) + kMillisecond / 2) / kMillisecond;
-  contradiction_ = first.source->name() + " and the kernel's clock are " +
-                   std::to_string(apart_ms) + " ms apart, more than both may be off";
-  if (first.evidence.basis == ErrorBasis::kFreeMaster && other.trouble.empty())
+  const Nanoseconds distance_ns = std::abs(verdict.difference_ns);
+  if (verdict.apart_ns == 0) {
+    // A source that has lost its reference states ever larger errors. That settles nothing.
+    if (!dispute_ || distance_ns <= 2 * dispute_->errors_ns) return end_dispute();
+    dispute_->difference_ns = verdict.difference_ns;
+    return;
+  }
+  contradiction_ = first.source->name() + " and the kernel's clock are " + in_ms(distance_ns) +
+                   " apart, more than both may be off";
+  const bool has_jumped = first.has_jumped || other.has_jumped;
+  if (!has_jumped && first.evidence.basis == ErrorBasis::kFreeMaster && other.trouble.empty())
     return first.refute("ptp4l's grandmaster runs free, and the kernel's clock contradicts it");
-  if (options_.first_is_phc || other.evidence.basis == ErrorBasis::kStated) {
+  const bool is_stated = other.evidence.basis == ErrorBasis::kStated;
+  // An assumed error, or a copy of the PHC, is too weak a reason to outlast its own silence.
+  if (has_jumped || (is_stated && other.trouble.empty())) {
+    dispute_ = {verdict.difference_ns,
+                std::min(distance_ns - verdict.apart_ns, dispute_ ? dispute_->errors_ns : kNever)};
+  }
+  if (has_jumped) return;
+  if (options_.first_is_phc || is_stated) {
     first.sample->max_error_ns = verdict.error_ns;
+    first.sample->is_disputed = true;
     contradiction_ += ": the bound holds both";
   }
   other.refute("it contradicts " + first.source->name());
+}
+
+void SourceList::apply_dispute(Entry& entry, const Entry& other) {
+  if (!dispute_ || !entry.sample || entry.sample->is_disputed || other.has_jumped) return;
+  if (entry.has_jumped) {
+    const bool is_first = &entry == &entries_.front();
+    contradiction_ = entry.source->name() + " has jumped by " +
+                     in_ms(is_first ? dispute_->difference_ns : -dispute_->difference_ns) +
+                     ", and counts again once the other source agrees, or the node is restarted";
+    return entry.refute(contradiction_);
+  }
+  const Nanoseconds distance_ns = std::abs(dispute_->difference_ns);
+  entry.sample->max_error_ns =
+      saturating_add(entry.sample->max_error_ns, saturating_add(distance_ns, dispute_->errors_ns));
+  entry.sample->is_disputed = true;
+  contradiction_ = entries_.front().source->name() + " and the kernel's clock were " +
+                   in_ms(distance_ns) +
+                   " apart: the bound holds both until they agree, or the node is restarted";
+}
+
+void SourceList::judge_pair(Entry& first, Entry& other) {
+  const bool has_both = first.sample && other.sample;
+  for (Entry& entry : entries_) {
+    if (!has_both) follow_dispute(entry, &entry == &first);
+    if (entry.sample) entry.last = entry.sample;
+  }
+  for (Entry& entry : entries_) judge_jump(entry);
+  if (has_both) compare(first, other);
+  apply_dispute(first, other);
+  apply_dispute(other, first);
 }
 
 // Every change of the source disturbs the filter. So the serving source stays if it misses only a
@@ -120,8 +190,7 @@ Result<ClockSample> SourceList::sample() {
   for (Entry& entry : entries_) read(entry);
   for (Entry& entry : entries_) judge_free_master(entry);
   contradiction_.clear();
-  for (Entry& entry : entries_) judge_jump(entry);
-  for (std::size_t i = 1; i < entries_.size(); ++i) compare(entries_.front(), entries_[i]);
+  if (entries_.size() == 2) judge_pair(entries_[0], entries_[1]);
   const std::size_t before = std::exchange(serving_, choose());
   if (serving_ != before) served_ticks_.reset();
   const Entry& serving = entries_[serving_];

@@ -4,6 +4,7 @@
 // Invariants:
 //  - if two stated intervals exclude each other, either may be wrong, so the sample covers both;
 //  - but a source that jumps far from their common time does not count while the other keeps it;
+//  - silence ends neither of these: only a sample that shows agreement does;
 //  - a master that runs free never overrules a traceable source, or the holdover after one.
 #pragma once
 
@@ -32,8 +33,8 @@ struct SourceListOptions {
 class SourceList final : public ClockSource {
  public:
   explicit SourceList(SourceListOptions options) : options_(std::move(options)) {}
-  // Add the configured source first.
-  void add(std::unique_ptr<ClockSource> source) { entries_.push_back({std::move(source)}); }
+  // Add the configured source first, and at most one other.
+  void add(std::unique_ptr<ClockSource> source);
 
   [[nodiscard]] Result<ClockSample> sample() override;
   [[nodiscard]] std::string name() const override { return entries_[serving_].source->name(); }
@@ -45,15 +46,26 @@ class SourceList final : public ClockSource {
     std::unique_ptr<ClockSource> source;
     std::optional<ClockSample> sample{};  // none if the source gives none, or is refuted
     ClockEvidence evidence{};
-    std::string trouble{};  // why it cannot serve; empty if it can
+    std::string trouble{};              // why it cannot serve; empty if it can
+    std::optional<ClockSample> last{};  // the sample before, however old
+    bool has_jumped = false;            // away from the common time, and has not come back
     void refute(std::string why);
+  };
+  // The two sources have contradicted each other, and have not agreed since.
+  struct Dispute {
+    Nanoseconds difference_ns = 0;  // the first source less the other
+    Nanoseconds errors_ns = 0;      // the least sum of their errors since it began
   };
 
   void read(Entry& entry);
   void judge_free_master(Entry& entry) const;
   [[nodiscard]] bool has_common_time(const Entry& entry) const;
   void judge_jump(Entry& entry);
+  void follow_dispute(const Entry& entry, bool is_first);
   void compare(Entry& first, Entry& other);
+  void end_dispute();
+  void apply_dispute(Entry& entry, const Entry& other);
+  void judge_pair(Entry& first, Entry& other);
   void follow_common_time();
   [[nodiscard]] std::size_t choose() const;
   [[nodiscard]] bool is_within(Nanoseconds span_ns, std::optional<std::uint64_t> since_ticks,
@@ -66,6 +78,7 @@ class SourceList final : public ClockSource {
   std::optional<std::uint64_t> traceable_ticks_;  // of the latest sample with a stated error
   // The time on which all sources have agreed, as the serving source has carried it on since.
   std::optional<ClockSample> common_;
+  std::optional<Dispute> dispute_;
   std::string contradiction_;
 };
 

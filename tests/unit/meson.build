@@ -30,7 +30,7 @@ unit_modules = {
       ['clock_chrony', 'clock_cloud', 'clock_estimator', 'clock_foreign_steps', 'clock_kalman',
        'clock_keeper_search', 'clock_keeper', 'clock_model', 'clock_ntpd', 'clock_ptp4l_events', 'clock_ptp4l',
        'clock_recording', 'clock_same_clock', 'clock_segment', 'clock_slewed', 'clock_source', 'clock_stability',
-       'clock_sync_offsets', 'clock_told_error', 'hardware_stamps', 'published_steps', 'source_list',
+       'clock_sync_offsets', 'clock_told_error', 'hardware_stamps', 'published_steps', 'source_incidents', 'source_list',
        'wild_readings'],
       [clock_workbench_dep, hw_dep, driftlock_clock_dep, eigen_dep, declare_dependency(sources: discipline_source)]],
     'predict': [
@@ -67,6 +67,10 @@ foreach module, spec : unit_modules
     override_options: [module in ['clock', 'cluster', 'gossip'] ? 'optimization=1' : 'optimization=0'],
     dependencies: spec[1] + [gtest_dep, gtest_main_dep])
   test(module, program, suite: module in ['base', 'predict'] ? ['unit', 'threads'] : ['unit'], timeout: 600)
+  if module == 'clock'
+    test('sweeps_source_incidents', program, args: '--gtest_filter=SourceIncidents.*',
+      env: {'INCIDENT_SEEDS': '20000'}, suite: 'sweeps', timeout: 1800)
+  endif
   if module == 'wire' and host_machine.cpu_family() == 'x86_64' and get_option('b_sanitize') == 'none'
     test('wire_without_avx', find_program('wire/without_avx.sh'), args: program, suite: 'unit', timeout: 600)
   endif

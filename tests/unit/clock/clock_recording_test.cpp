@@ -69,6 +69,20 @@ TEST(Recording, GivesTheSameDecisionsOverARestart) {
   EXPECT_EQ(replay.same, 280U);
 }
 
+TEST(Recording, KeepsWhichSamplesWereDisputed) {
+  ClockRecorder recorder({});
+  ClockModel model({});
+  for (int k = 0; k < 60; ++k) {
+    ClockTurn turn = turn_at(k);
+    turn.sample.is_disputed = k >= 40;
+    if (turn.sample.is_disputed) turn.sample.max_error_ns = 60 * kMillisecond;
+    take_turn(model, turn);
+    recorder.add(turn, "test", std::nullopt, kLeapNs);
+  }
+  EXPECT_GE(model.status().hard.half_width(), 60 * kMillisecond);
+  EXPECT_EQ(cli::replay_decisions(recorder.recent()).same, 60U);
+}
+
 TEST(Recording, TheVerdictNamesAStepThatTheNodeDidNotFollow) {
   ClockRecorder recorder({});
   ClockModel model({});
