@@ -64,6 +64,17 @@ void note_evidence(ClockReport& report, const ClockEvidence& evidence) {
   report.evidence = evidence;
 }
 
+// Why the clock is LOST although its source gives samples. A text that changes is logged anew, so
+// these have no figures.
+std::string why_lost(const ClockModel& model, const ClockEvidence& evidence) {
+  if (model.state() != ClockState::kLost)
+    return "the clocks of other nodes disagree with this one: see `driftlock cluster --clocks`";
+  if (!evidence.contradiction.empty())
+    return "the machine's two sources of time are too far apart: see `driftlock clock`";
+  if (model.is_young()) return "the first samples of the source do not agree yet";
+  return "the source's error, or a jump of its time, exceeds clock.lost_half_width_ns";
+}
+
 }  // namespace
 
 ClockThread::ClockThread(const Options::Clock& options, std::unique_ptr<ClockSource> source,
@@ -115,6 +126,7 @@ void ClockThread::start() {
     turn();
     if (now().state != ClockState::kLost || !report().trouble.empty()) break;
   }
+  has_started_ = true;
   thread_ = std::jthread([this](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "clock");
     BackgroundLog background_log;
@@ -194,9 +206,12 @@ void ClockThread::turn() {
   const Nanoseconds tai_offset_ns = read_tai_offset_ns(default_tai_offset_s_);
   publish(take_turn(model_, turn), tai_offset_ns);
   const ClockState before = told_;
-  tell_change(before, trouble);
   const ClockEvidence evidence = source_->evidence();
-  if (trouble.empty()) tell_evidence(evidence);
+  const bool has_sample = trouble.empty();
+  if (has_sample && has_started_ && now().state == ClockState::kLost)
+    trouble = why_lost(model_, evidence);
+  tell_change(before, trouble);
+  if (has_sample) tell_evidence(evidence);
   recorder_.add(turn, source_->name(), evidence.reference, tai_offset_ns);
   const std::string recording_trouble = recorder_.trouble();
   tell_recording(recording_trouble);
@@ -206,7 +221,7 @@ void ClockThread::turn() {
   {
     const std::lock_guard lock(mutex_);
     note_moments(report_, status, before, told_);
-    if (trouble.empty()) note_evidence(report_, evidence);
+    if (has_sample) note_evidence(report_, evidence);
     report_.source = source_->name();
     report_.choices = std::move(choices);
     report_.trouble = std::move(trouble);

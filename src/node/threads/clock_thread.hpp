@@ -90,6 +90,7 @@ class ClockThread {
   std::unique_ptr<ClockBoundWriter> clockbound_;
   ClockRecorder recorder_;
   ClockState told_ = ClockState::kLost;
+  bool has_started_ = false;  // the first samples have had their time to agree
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;
   ClockReport report_;  // guarded by mutex_
