@@ -110,6 +110,19 @@ class Reading(Case):
                 self.assertAlmostEqual(clock["stability"][0]["oadev"]["value"] / allan(VALUES), 1, places=5)
                 self.assertAlmostEqual(clock["constant_te_ns"], sum(VALUES) / len(VALUES), places=5)
 
+    def test_a_path_delay_counts_under_any_usual_name(self) -> None:
+        def verdict(names: str, *options: str) -> Any:
+            rows = [f"{1807000000 + k},{x},{9_000_000 + k % 7}" for k, x in enumerate(VALUES)]
+            return self.report([names, *rows], *options)["verdict"]
+        right = verdict("Time,Offset_ns,Path_Delay_ns")
+        self.assertIn("path delay", json.dumps(right))
+        for name in ("Path_Delay", "meanPathDelay", "PATHDELAY", "path delay", "MPD"):
+            with self.subTest(name):
+                self.assertEqual(verdict(f"Time,Offset,{name}", "--unit", "ns"), right)
+                self.assertEqual(verdict(f"Time,Offset_ns,{name}"), right)
+        rows = [f"{k},{x},9000000" for k, x in enumerate(VALUES)]
+        self.assertIn("(Path_Delay) left out", json.dumps(self.report(["t,Offset,Path_Delay", *rows], "--scale", "1e-9")))
+
     def test_encodings(self) -> None:
         text = "\r\n".join(lines_of("German sheet"))
         saved = [text.encode(each) for each in ("utf-8-sig", "utf-16", "utf-16-be", "latin-1")]

@@ -38,6 +38,11 @@ bool is_called_offset(const TableHead& head, std::size_t column) {
                    {"offset", "offsets", "phase", "te", "tie", "error", "err", "diff"});
 }
 
+bool is_called_delay(const TableHead& head, std::size_t column) {
+  return is_called(head, column,
+                   {"delay", "delays", "pathdelay", "meanpathdelay", "peerdelay", "mpd"});
+}
+
 bool holds_values(const TableHead& head, std::size_t column) {
   int votes = 0;
   for (const Row& row : head.rows) {
@@ -191,8 +196,8 @@ Status find_time(TableHead& head, const SeriesOptions& options, std::optional<st
   }
   if (layout.time) return done();
   for (std::size_t i = 0; i < layout.width && !index; ++i) {
-    if (i == value || is_called_offset(head, i) ||
-        is_called(head, i, {"interval", "trip", "delay"}))
+    if (i == value || is_called_offset(head, i) || is_called_delay(head, i) ||
+        is_called(head, i, {"interval", "trip"}))
       continue;
     if (is_called(
             head, i,
@@ -222,9 +227,9 @@ Result<std::vector<std::size_t>> find_values(const TableHead& head) {
       continue;
     }
     numeric.push_back(i);
+    if (is_called_delay(head, i)) continue;
     if (is_called(head, i,
-                  {"rms", "sd", "std", "stddev", "max", "min", "bound", "delay", "rtt", "jitter",
-                   "time"}) &&
+                  {"rms", "sd", "std", "stddev", "max", "min", "bound", "rtt", "jitter", "time"}) &&
         !(is_called(head, i, {"time"}) && is_called_offset(head, i))) {
       continue;
     }
@@ -281,6 +286,21 @@ void find_reference_state(TableHead& head, std::size_t column) {
   add({"state", "status", "leap"}, {"listening", "faulty", "unsynchronized", "not synchronised"});
 }
 
+// A path delay that states no unit has that of the offset.
+void find_delay(TableHead& head, std::size_t index, const SeriesOptions& options) {
+  TableLayout& layout = head.layout;
+  if (std::ranges::count(layout.values, index, &TableColumn::index) != 0) return;
+  Result<TableColumn> column = column_at(head, index, options);
+  if (column.ok() && !column->unit && options.scale == 1.0)
+    column->unit = options.unit.empty() ? layout.values[0].unit : find_unit(options.unit);
+  if (column.ok() && column->unit && column->unit->of == Unit::Of::kPhase &&
+      layout.values.size() == 1) {
+    layout.delay = column.value();
+  } else {
+    layout.unused_delay = index;
+  }
+}
+
 void find_others(TableHead& head, const SeriesOptions& options) {
   TableLayout& layout = head.layout;
   for (std::size_t i = 0; i < layout.width; ++i) {
@@ -289,9 +309,8 @@ void find_others(TableHead& head, const SeriesOptions& options) {
       continue;
     find_reference_state(head, i);
     if (!layout.clock && names_clocks(head, i)) layout.clock = i;
-    if (layout.delay || layout.values.size() > 1 || !is_called(head, i, {"delay"})) continue;
-    const Result<TableColumn> column = column_at(head, i, options);
-    if (column.ok() && column->unit) layout.delay = column.value();
+    if (!layout.delay && is_called_delay(head, i) && holds_values(head, i))
+      find_delay(head, i, options);
   }
 }
 

@@ -155,6 +155,11 @@ class TableReader {
       }
       if (const auto rows = std::ranges::count_if(record.readings, &Reading::unreferenced))
         record.notes.push_back(counted(rows, "unsynchronized row") + " left out");
+      if (layout_.unused_delay && !layout_.delay) {
+        record.notes.push_back(
+            layout_.describe(*layout_.unused_delay) +
+            " left out: a path delay needs a unit in its name, and one column of offsets");
+      }
       if (short_rows_ != 0)
         record.notes.push_back(counted(short_rows_, "short row") + " taken as missing");
       if (footer_lines_ != 0) {

@@ -34,7 +34,8 @@ struct TableLayout {
   std::vector<TableColumn> values;
   std::optional<TimeColumn> time;
   std::optional<TableColumn> delay;
-  std::optional<std::size_t> clock;  // the column that names each row's clock
+  std::optional<std::size_t> unused_delay;  // its unit or its clock is not known
+  std::optional<std::size_t> clock;         // the column that names each row's clock
   // Columns that tell of the reference, each with a value that means "not synchronized".
   std::vector<std::pair<std::size_t, std::string>> unreferenced;
 
