@@ -343,6 +343,15 @@ std::uint32_t Engine::force_release(const LockKey& name, std::uint64_t token,
   return released;
 }
 
+bool Engine::awaits_forced_end(const LockKey& name) {
+  const std::uint32_t lock = ledger_.locks.find(ledger_.locks.hash(name), name);
+  bool awaits = false;
+  if (lock != kNil)
+    ledger_.visit_suspended(
+        lock, [&](const KeptHold& hold) { awaits = awaits || hold.suspension.is_forced; });
+  return awaits;
+}
+
 bool Engine::next_push(Push& push) {
   while (!out_.pushes.empty()) {
     if (answers_.write(out_.pushes.take(), push)) return true;

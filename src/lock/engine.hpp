@@ -89,6 +89,8 @@ class Engine {
   // of their leases. Only a resource that checks tokens stays safe. Returns the number of revoked
   // holds.
   std::uint32_t force_release(const LockKey& name, std::uint64_t token, const ClockReading& now);
+  // Whether the lock stays taken because the forced end of a resumable hold is not stored yet.
+  [[nodiscard]] bool awaits_forced_end(const LockKey& name);
 
   [[nodiscard]] bool has_push() const { return !out_.pushes.empty(); }
   [[nodiscard]] bool next_push(Push& push);  // late answers and notices, oldest first

@@ -53,6 +53,20 @@ void Holds::revoke(std::uint32_t claim) {
   ledger_.vacancies.add(lock);
 }
 
+void Holds::take_resumable(std::uint32_t claim, KeptHold& hold) {
+  if (claim != hold.claim) {
+    const Claim& holder = ledger_.locks.claim(claim);
+    out_.pushes.revoked(holder.session, holder.token);
+    out_.losses.add(holder.session, holder.token);
+    ledger_.remove_holder(claim, HoldStep::kExpired);
+  }
+  DRIFTLOCK_ASSERT(hold.is_suspended());
+  hold.suspension.is_forced = true;
+  ledger_.kept.yield(hold);
+  ledger_.kept.set_due(hold, kLongAgo);
+  out_.gauges.take_overs.add();
+}
+
 // Another acquire of the session may have been told the old token, and may be cancelled yet.
 std::uint32_t Holds::reissue(std::uint32_t claim, std::uint32_t waited_us) {
   Claim& holder = ledger_.locks.claim(claim);

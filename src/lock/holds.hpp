@@ -63,6 +63,10 @@ class Holds {
     out_.gauges.take_overs.add();
   }
 
+  // Like take_from(), for a hold that may be resumed. Its record would let the holder resume at a
+  // later owner, so the keeper has the lock until the record's deletion is stored.
+  void take_resumable(std::uint32_t claim, KeptHold& hold);
+
   // The hold goes on under a new token. Returns the low half of the old one.
   [[nodiscard]] std::uint32_t reissue(std::uint32_t claim, std::uint32_t waited_us = 0);
   // The current token of the hold that this request slot's acquire was granted. Tokens rise, so the

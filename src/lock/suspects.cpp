@@ -198,6 +198,8 @@ std::uint32_t Suspects::take_from(std::uint32_t lock, const ClockReading& now) {
 void Suspects::take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_client_id) {
   audit(ledger_.options.audit, how, ledger_, claim, by_client_id);
   if (ledger_.locks.claim(claim).granted_early()) claims_.early.forget(claim);
+  KeptHold* const hold = ledger_.kept.find(ledger_.locks.claim(claim).token);
+  if (hold != nullptr && hold->is_resumable()) return claims_.holds.take_resumable(claim, *hold);
   claims_.holds.take_from(claim);
 }
 
@@ -236,7 +238,8 @@ std::uint32_t Suspects::force_release(std::uint32_t lock, std::uint64_t token) {
   for (std::uint32_t i = ledger_.locks.first_holder(lock); i != kNil;) {
     const Claim& holder = ledger_.locks.claim(i);
     const std::uint32_t next = ledger_.locks.next_holder(i);
-    if (holder.depth != 0 && (token == 0 || holder.token == token)) {
+    if (holder.depth != 0 && (token == 0 || holder.token == token) &&
+        !ledger_.kept.is_forced(holder.token)) {
       ledger_.kept.stop_keeping(holder.token);
       take(i, AuditEvent::Kind::kForced);
       ++released;

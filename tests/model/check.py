@@ -68,7 +68,8 @@ RUNS = [
     *(Run("restores", guard, False) for guard in ("NO_HEARING", "NO_ACCEPTANCE")),
     Run("resuming"),
     *(Run("resuming", guard, False) for guard in (
-        "NO_STORED_END", "NO_PROOF", "NO_LOADING", "NO_DEADLINE", "NO_DOUBT", "NO_GAP", "NO_SESSION_ORDER")),
+        "NO_STORED_END", "NO_PROOF", "NO_LOADING", "NO_DEADLINE", "NO_DOUBT", "NO_GAP", "NO_SESSION_ORDER",
+        "NO_FORCED_WAIT")),
     Run("retiring"),
     *(Run("retiring", guard, False) for guard in ("NO_RETIRING", "NO_OPEN_SWAP", "NO_START", "NO_GAP")),
     Run("steps"),

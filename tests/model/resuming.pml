@@ -11,6 +11,7 @@ mtype holder = works;
 mtype hold = in_session;      /* at the owner */
 bool has_record;              /* at the owner; it proves that the hold has never ended */
 bool yields;
+bool is_forced;               /* an operator has ended the hold at this owner */
 bool is_doubtful;             /* the hold was reclaimed by its ticket alone */
 bool is_loaded = 1;
 bool takes_tickets;           /* leases of the former owner may run */
@@ -28,7 +29,12 @@ bool was_granted;             /* to another client */
 #ifdef NO_PROOF
 #define PROVES (has_record || takes_tickets)
 #else
-#define PROVES has_record
+#define PROVES (has_record && !is_forced)
+#endif
+#ifdef NO_FORCED_WAIT
+#define FORCED_HOLD gone
+#else
+#define FORCED_HOLD waits
 #endif
 #ifdef NO_LOADING
 #define HAS_LOADED 1
@@ -58,7 +64,7 @@ bool was_granted;             /* to another client */
 #endif
 
 inline change_owner() {
-  hold = gone; has_record = 0; yields = 0; is_doubtful = 0; is_loaded = 0; takes_tickets = 1;
+  hold = gone; has_record = 0; yields = 0; is_forced = 0; is_doubtful = 0; is_loaded = 0; takes_tickets = 1;
   resume_in_flight = 0; in_left_session = 0
 }
 
@@ -70,7 +76,7 @@ init {
   :: d_step { holder == suspended -> printf("it asks to resume, and leaves that session\n"); resume_in_flight = 1 }
   :: d_step { holder == suspended && PROVES -> printf("it resumes\n");
        holder = works; hold = in_session; yields = 0; in_left_session = 0 }
-  :: d_step { resume_in_flight && has_record && MAY_TAKE -> printf("the request of the left session arrives\n");
+  :: d_step { resume_in_flight && has_record && !is_forced && MAY_TAKE -> printf("the request of the left session arrives\n");
        resume_in_flight = 0; hold = in_session; yields = 0; in_left_session = 1 }
   :: d_step { reclaim_in_flight && takes_tickets && hold == gone -> printf("the reclaim arrives\n");
        reclaim_in_flight = 0; hold = in_session; is_doubtful = 1 }
@@ -82,7 +88,9 @@ init {
        hold = (has_record -> waits : gone); in_left_session = 0 }
   :: d_step { hold == waits && !takes_tickets -> printf("a waiter wants the lock\n"); yields = 1 }
   :: d_step { hold == waits && (yields && END_IS_STORED || TIME_IS_OVER) -> printf("the hold ends\n");
-       hold = gone; has_record = 0; yields = 0 }
+       hold = gone; has_record = 0; yields = 0; is_forced = 0 }
+  :: d_step { hold != gone && has_record && holder != works && !takes_tickets -> printf("an operator ends the hold\n");
+       hold = FORCED_HOLD; yields = 1; is_forced = 1; in_left_session = 0 }
   :: d_step { hold == gone && HAS_LOADED && !takes_tickets -> printf("another client takes and frees the lock\n");
        was_granted = 1 }
 

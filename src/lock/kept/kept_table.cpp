@@ -42,6 +42,11 @@ bool KeptTable::is_resumable(std::uint64_t token) const {
   return hold != nullptr && hold->is_resumable();
 }
 
+bool KeptTable::is_forced(std::uint64_t token) const {
+  const KeptHold* const hold = find(token);
+  return hold != nullptr && hold->suspension.is_forced;
+}
+
 const Session& KeptTable::owner_of(std::uint64_t token) const {
   const KeptHold* const hold = find(token);
   DRIFTLOCK_ASSERT(hold != nullptr);
@@ -95,6 +100,11 @@ void KeptTable::stop_resuming(KeptHold& hold) {
   hold.suspension = {};
   note_change(hold);
   set_due(hold, kLongAgo);
+}
+
+void KeptTable::yield(KeptHold& hold) {
+  note_change(hold);
+  hold.suspension.yield_version = hold.version;
 }
 
 void KeptTable::stop_yielding(KeptHold& hold) {

@@ -24,6 +24,7 @@ struct Suspension {
   Nanoseconds asked_ns = kLongAgo;      // TAI at which its waiters were last asked to renew
   std::uint64_t yield_version = 0;  // of the change that deletes its record; 0: it does not yield
   std::uint32_t since_us = 0;       // see wrapped_us()
+  bool is_forced = false;           // an operator has ended the hold
   bool was_tried = false;           // a try has found the lock taken by it
 };
 
@@ -75,6 +76,7 @@ class KeptTable {
   }
   [[nodiscard]] bool is_kept(std::uint64_t token) const;
   [[nodiscard]] bool is_resumable(std::uint64_t token) const;
+  [[nodiscard]] bool is_forced(std::uint64_t token) const;
   [[nodiscard]] bool outlives_session(std::uint64_t token) const {
     return is_kept(token) || is_resumable(token);
   }
@@ -95,6 +97,8 @@ class KeptTable {
   void stop_keeping(std::uint64_t token);
   // The same for a hold that can no longer be resumed.
   void stop_resuming(KeptHold& hold);
+  // The record of a suspended hold is to be deleted. Its lock is free once that is stored.
+  void yield(KeptHold& hold);
   // The holder is back. If its hold yields, the record is stored again.
   void stop_yielding(KeptHold& hold);
 

@@ -95,8 +95,7 @@ void Suspensions::check(KeptHold& hold, const ClockReading& now) {
   if (!state.was_tried && !(has_living_waiter(hold, now) && is_needed(lock))) return;
   if (now_ns < std::max(state.return_by_ns, return_by(silence_, state.term_ns))) return;
   DRIFTLOCK_MARK("suspended-hold-yields", true);
-  ledger_.kept.note_change(hold);
-  state.yield_version = hold.version;
+  ledger_.kept.yield(hold);
 }
 
 // Whether a waiter was heard since the suspension. The first waiters are asked to renew.
@@ -130,9 +129,10 @@ bool Suspensions::is_needed(std::uint32_t lock) const {
 }
 
 void Suspensions::end(KeptHold& hold, const ClockReading& now) {
-  out_.gauges.holds_not_resumed.add();
+  const HoldStep how = hold.suspension.is_forced ? HoldStep::kForced : HoldStep::kNotResumed;
+  if (how == HoldStep::kNotResumed) out_.gauges.holds_not_resumed.add();
   ledger_.kept.stop_resuming(hold);
-  if (!hold.is_kept()) kept_.end(hold, HoldStep::kNotResumed, now);
+  if (!hold.is_kept()) kept_.end(hold, how, now);
 }
 
 }  // namespace driftlock

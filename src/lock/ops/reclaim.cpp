@@ -139,7 +139,8 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint64_t client_id = ledger_.sessions.at(session_index).client_id;
   const std::uint16_t proven = proven_permits(request, permits, client_id, key_hash);
   const std::uint64_t held_as = is_held(key_hash, name, token) ? token : transfers_.newest(token);
-  slot.status = proven == 0 ? Status::kDenied
+  slot.status = proven == 0                     ? Status::kDenied
+                : ledger_.kept.is_forced(token) ? Status::kNotHeld
                 : ledger_.resumes.may_resume(session_index)
                     ? may_resume(session_index, request, key_hash, now)
                     : may_reclaim(request, key_hash, held_as, now);

@@ -1,5 +1,8 @@
 #include "src/node/admin/admin_orders.hpp"
 
+#include <chrono>
+#include <thread>
+
 #include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_answers.hpp"
@@ -34,6 +37,32 @@ class ForceReleaseTask final : public EngineTask {
   bool was_kept_ = false;
 };
 
+class ForcedEndTask final : public EngineTask {
+ public:
+  explicit ForcedEndTask(const LockKey& name) : name_(name) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
+    is_awaited_ = is_awaited_ || engine.awaits_forced_end(name_);
+    return true;
+  }
+  [[nodiscard]] bool is_awaited() const { return is_awaited_; }
+
+ private:
+  const LockKey name_;
+  bool is_awaited_ = false;
+};
+
+// False if the lock is still taken after a time in which a working store answers.
+bool await_forced_end(const NodeView& view, const LockKey& name) {
+  constexpr int kLooks = 100;
+  for (int look = 0; look < kLooks; ++look) {
+    ForcedEndTask task(name);
+    for (const auto& lcore : view.lcores) lcore->shard->ask(task);
+    if (!task.is_awaited()) return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(3));
+  }
+  return false;
+}
+
 json pass_to_owner(const NodeView& view, json order, cluster::NodeId owner,
                    const std::string& asker) {
   order["by"] = asker;
@@ -64,7 +93,8 @@ json force_release_answer(const NodeView& view, const json& question, const std:
                      {reinterpret_cast<const std::uint8_t*>(known.data()), known.size()}};
   ForceReleaseTask task(name, question.value("token", std::uint64_t{0}));
   for (const auto& lcore : view.lcores) lcore->shard->ask(task);
-  if (task.released() == 0) {
+  const bool is_free = await_forced_end(view, name);
+  if (task.released() == 0 && is_free) {
     return {{"error", task.knows_holders()
                           ? "nobody holds it, or nobody by that token"
                           : "nothing was released, and its holder is unknown: the node does not "
@@ -74,7 +104,12 @@ json force_release_answer(const NodeView& view, const json& question, const std:
   json answer{{"released", task.released()}};
   const std::string trouble =
       view.cluster != nullptr ? view.cluster->report().trouble : view.disk_trouble();
-  if (task.was_kept() && !trouble.empty()) {
+  if (!is_free) {
+    answer["warning"] =
+        "the release is not stored yet. The lock stays taken until it is, or until the holder's "
+        "time to resume is over; if this node fails first, the holder may resume" +
+        (trouble.empty() ? "" : ": " + trouble);
+  } else if (task.was_kept() && !trouble.empty()) {
     answer["warning"] =
         "the release is not stored yet, so the kept lock returns if its node fails first: " +
         trouble;

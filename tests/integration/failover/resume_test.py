@@ -157,6 +157,21 @@ def case_successor_knows_of_a_grant(service):
     job.expect_lost()
 
 
+def case_forced_release_waits_for_etcd(service):
+    """Otherwise a successor would find the hold's record, and let the holder resume after another has had the lock."""
+    service.start_etcd()
+    service.three_nodes()
+    job = Job(service)
+    with cut_off():
+        job.expect_frozen()
+        service.etcd.send_signal(signal.SIGSTOP)
+        assert "stays taken" in service.ask(1, "force-release", "job")["warning"]
+        assert not service.grants()
+        service.etcd.send_signal(signal.SIGCONT)
+        service.client().lock("job", wait=60).release()
+    job.expect_lost()
+
+
 def case_successor_knows_of_no_grant(service):
     service.start_etcd()
     service.three_nodes(cluster__grace_ms=1000)

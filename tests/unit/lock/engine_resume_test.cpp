@@ -211,5 +211,43 @@ TEST_F(EngineResume, ARenewalThatArrivedInTimeCounts) {
   EXPECT_EQ(reply.status, Status::kOk);
 }
 
+class ForcedHold : public EngineResume, public testing::WithParamInterface<bool> {
+ protected:
+  ForcedHold() {
+    if (GetParam()) live(kSecond);
+    EXPECT_EQ(node_->force_release(name_, 0, reading()), 1U);
+    rival_waits();
+  }
+
+  const std::uint8_t letter_ = 'x';
+  const LockKey name_{0, {&letter_, 1}};
+};
+
+INSTANTIATE_TEST_SUITE_P(HeldOrSuspended, ForcedHold, testing::Bool());
+
+TEST_P(ForcedHold, PassesItsLockOnOnlyAfterItsEndIsStored) {
+  live(kSecond);
+  EXPECT_FALSE(has_rival_won());
+  EXPECT_TRUE(node_->awaits_forced_end(name_));
+  EXPECT_EQ(node_->force_release(name_, 0, reading()), 0U);
+  store();
+  EXPECT_FALSE(record_);
+  EXPECT_TRUE(has_rival_won());
+  EXPECT_FALSE(node_->awaits_forced_end(name_));
+}
+
+TEST_P(ForcedHold, DoesNotResumeMeanwhile) {
+  EXPECT_EQ(resume(), Status::kNotHeld);
+  store();
+  EXPECT_TRUE(has_rival_won());
+}
+
+TEST_P(ForcedHold, WithoutAStoreOutlastsTheTimeToResume) {
+  live(GetParam() ? kWithin - kSecond : kWithin);  // it counts from the suspension
+  EXPECT_FALSE(has_rival_won());
+  live(kSecond);
+  EXPECT_TRUE(has_rival_won());
+}
+
 }  // namespace engine_resume_test
 }  // namespace driftlock::test
