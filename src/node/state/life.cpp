@@ -218,13 +218,12 @@ Status Life::record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai
   return write(horizon, {written_tai_ns, up_ns(), true, noted_.latest_ns, noted_.steps}, ended);
 }
 
-// Earlier versions read the first four words.
+// The first version reads only the first four words, so those cover the longer leases too.
 Status Life::write(const LeaseHorizon& horizon, const Written& written, bool ended) {
   const std::uint32_t seen = seen_epoch_.load(std::memory_order_relaxed);
   const std::uint64_t map_version = map_version_.load(std::memory_order_relaxed);
   std::string text = "epoch " + std::to_string(std::max(last_epoch_, seen)) + " horizon_tai_ns " +
-                     std::to_string(horizon.of_all()) + " map_version " +
-                     std::to_string(map_version);
+                     std::to_string(horizon.last()) + " map_version " + std::to_string(map_version);
   if (written.tai_ns != kLongAgo) text += " written " + std::to_string(written.tai_ns);
   if (written.this_boot) text += " up " + std::to_string(written.up_ns);
   if (written.latest_ns != kNever) text += " latest " + std::to_string(written.latest_ns);
@@ -232,7 +231,8 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
     text += " ahead " + std::to_string(written.steps.ahead_ns) + " behind " +
             std::to_string(written.steps.behind_ns);
   }
-  if (!horizon.longer().empty()) text += " longer " + write_slot_ends(horizon);
+  if (!horizon.longer().empty())
+    text += " usual " + std::to_string(horizon.of_all()) + " longer " + write_slot_ends(horizon);
   if (!place_.empty()) text += " home " + std::to_string(home_) + " place " + place_;
   if (!standby_.empty()) text += " standby " + standby_;
   text += " serial " + std::to_string(++serial_);
@@ -320,6 +320,7 @@ Status Life::read() {
                                                   {"ahead", &written.steps.ahead_ns},
                                                   {"behind", &written.steps.behind_ns}};
   for (std::string word, value; file >> word >> value;) {
+    if (word == "usual") horizon_before_ = LeaseHorizon(std::strtoll(value.c_str(), nullptr, 10));
     if (word == "longer" && !read_slot_ends(value, horizon_before_)) return damaged(path);
     if (times.contains(word)) *times.at(word) = std::strtoll(value.c_str(), nullptr, 10);
     if (word == "standby") standby_ = value;
