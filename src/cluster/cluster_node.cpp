@@ -45,6 +45,11 @@ Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& 
       channel_.admit(datagram, later_by(now, time.jumped() - time.recent().ahead_ns));
   if (!time.has_begun()) return arrival;  // its deadlines cannot be dated
   if (const auto message = message_for(member_, datagram, arrival)) {
+    const auto header = wire::load<wire::Header>(datagram.data());
+    if (header.error_ns != wire::kUnknownError) {
+      member_.compare_clock(message->from, header.session_id,
+                            saturating_add(header.time_ns, Nanoseconds{header.error_ns}));
+    }
     kept_loader_.heard(*message);
     member_.received(message_times_.as_read(*message, shift_in(datagram, time)));
     if (const auto news = member_.promises().news_for(*message))

@@ -88,12 +88,15 @@ PeerMessage MessageTimes::as_read(const PeerMessage& written, Nanoseconds shift_
   constexpr Nanoseconds kMarkAgeMaxNs = SteadyTime::kRememberedNs;
   marks_[written.from].newest = written.mark;
   PeerMessage message = shifted(written, shift_ns);
-  if (written.mark == 0 || (!written.clock_was_set && time_.spread() == 0)) return message;
+  const bool was_set = written.clock_was_set || time_.spread() != 0;
+  if (written.mark == 0 || (!was_set && shift_ns + time_.shift_out() <= 0)) return message;
   const auto marked_ns = static_cast<Nanoseconds>(written.repeated_mark - start_);
   const bool is_own = marked_ns <= time_.arrival() && marked_ns > time_.arrival() - kMarkAgeMaxNs;
   message.spread_ns =
       is_own ? std::max<Nanoseconds>(0, saturating_add(message.vouched.stated_at_ns, -marked_ns))
              : kNever;
+  // Only the lead over a peer has made the times later than they were written.
+  if (!was_set) message.spread_ns = std::min(message.spread_ns, shift_ns + time_.shift_out());
   return message;
 }
 

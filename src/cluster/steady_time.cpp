@@ -45,9 +45,20 @@ void SteadyTime::follow_step(const ClockReading& now) {
 }
 
 Nanoseconds SteadyTime::shift_in(Nanoseconds written_ns, Nanoseconds arrival_ns) const {
-  const Nanoseconds by_duration_ns =
-      written_ns <= 0 ? kNever : saturating_add(arrival_ns, -written_ns);
-  return std::min(-slowest_ns_, by_duration_ns);
+  if (written_ns <= 0) return -slowest_ns_;
+  return std::min(slowest_shift(), saturating_add(arrival_ns, -written_ns));
+}
+
+Nanoseconds SteadyTime::date_anew(Dating& dating) const {
+  const Nanoseconds shift_ns = shift_in(dating.written_ns, dating.arrival_ns);
+  return shift_ns > dating.shift_ns ? shift_ns - std::exchange(dating.shift_ns, shift_ns) : 0;
+}
+
+// A bound that is wide for a while must not hide a lead for good.
+void SteadyTime::compare_with(NodeId node, std::uint64_t start, Nanoseconds stamp_ns) {
+  if (!has_begun()) return;
+  const bool is_calm = last_.state == ClockState::kSync && arrival_ns_ == last_.tai.latest;
+  lead_.measure(node, start, saturating_add(is_calm ? last_.tai.earliest : arrival_ns_, -stamp_ns));
 }
 
 }  // namespace driftlock::cluster

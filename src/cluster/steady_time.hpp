@@ -4,15 +4,17 @@
 // Between nodes a deadline travels as a time of day. Clocks follow a step of their source one after
 // the other, so for a while they differ by that step. But before it they agreed. Therefore:
 //  - a node writes by the fastest time that its clock has recently shown;
-//  - a node reads by the slowest time that its clock has recently shown;
+//  - a node reads by the slowest time that its clock has recently shown, or a peer's clock shows;
 //  - a reader waits at most for the time that was left at the writing, counted from the arrival.
 // The first two rules make no wait too short, and the third makes none too long. If no clock was
-// set, none of them changes a deadline.
+// set, none of them changes a deadline by more than a datagram's transit.
 #pragma once
 
+#include <algorithm>
 #include <utility>
 
 #include "src/base/time.hpp"
+#include "src/cluster/clock_lead.hpp"
 
 namespace driftlock::cluster {
 
@@ -25,6 +27,13 @@ struct RecentSteps {
 
 // A lost reading stays lost.
 [[nodiscard]] ClockReading later_by(ClockReading reading, Nanoseconds by_ns);
+
+// When deadlines were written and arrived, and the offset that they have got so far.
+struct Dating {
+  Nanoseconds written_ns = 0;
+  Nanoseconds arrival_ns = kNever;
+  Nanoseconds shift_ns = kNever;  // kNever: there are no such deadlines
+};
 
 class SteadyTime {
  public:
@@ -58,7 +67,21 @@ class SteadyTime {
   // The offset for a received deadline. `written_ns`: its stamp's `earliest`; 0: not stated.
   [[nodiscard]] Nanoseconds shift_in(Nanoseconds written_ns, Nanoseconds arrival_ns) const;
 
+  [[nodiscard]] Dating date(Nanoseconds written_ns) const {
+    return {written_ns, arrival_ns_, shift_in(written_ns, arrival_ns_)};
+  }
+  // By how much the deadlines are later than they were dated, now that more is known of the clocks.
+  [[nodiscard]] Nanoseconds date_anew(Dating& dating) const;
+
+  // A stamp of a running peer has just arrived.
+  void compare_with(NodeId node, std::uint64_t start, Nanoseconds stamp_ns);
+  void forget(NodeId node) { lead_.forget(node); }
+  [[nodiscard]] bool was_compared() const { return lead_.is_known(); }
+  // How far the time of day is ahead of the slowest time by which this node reads.
+  [[nodiscard]] Nanoseconds ahead() const { return jumped() + slowest_shift(); }
+
  private:
+  [[nodiscard]] Nanoseconds slowest_shift() const { return std::max(-slowest_ns_, lead_.most()); }
   void follow_step(const ClockReading& now);
 
   ClockReading last_;  // steady; the last one that was not lost
@@ -68,6 +91,7 @@ class SteadyTime {
   Nanoseconds fastest_ns_;
   Nanoseconds stepped_at_ns_ = kNever;
   Nanoseconds error_ns_ = 0;
+  ClockLead lead_;
 };
 
 }  // namespace driftlock::cluster

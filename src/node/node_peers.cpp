@@ -86,6 +86,7 @@ Status Node::open_cluster() {
        .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
        .voters = former_peers_.voters(),
        .steps = life_->steps_before(),
+       .horizon_written_ns = life_->written_before_boot(),
        .keys = cluster_keys_,
        .kept_alone = kept_before_.records,
        .lcores = lcores_,

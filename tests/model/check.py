@@ -75,6 +75,10 @@ RUNS = [
     Run("steps"),
     *(Run("steps", guard, False) for guard in (
         "NO_STEADY_TIME", "NO_BEHIND", "NO_AHEAD", "NO_DURATION", "NO_STEPS_ON_DISK")),
+    Run("reboots"),
+    *(Run("reboots", guard, False) for guard in ("NO_LEAD", "NO_LISTENING", "NO_DATING_ANEW")),
+    Run("two_stores"),
+    *(Run("two_stores", guard, False) for guard in ("NO_RENEWALS", "NO_MEMORY")),
     Run("survivor"),
     *(Run("survivor", guard, False) for guard in ("NO_SPARING", "NO_UNANSWERED")),
 ]

@@ -10,6 +10,8 @@ searches = {
   'three_nodes': [15, 200, '--nodes 3 --faults all'],
   'availability': [77, 154, '--nodes 3 --survive'],
   'safeguards': [18, 72, '--nodes 3 --compare'],
+  'wrong_reboots': [15, 300, '--nodes 3 --faults all --wrong-reboots --kept-locks'],
+  'wrong_reboot_survived': [12, 100, '--nodes 3 --survive --wrong-reboots'],
   'many_moves': [10, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
   'resume_1': [30, 300, '--nodes 1 --faults all --resume --predict act'],

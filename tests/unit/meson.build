@@ -42,8 +42,8 @@ unit_modules = {
       [gossip_dep]],
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
-       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_values', 'cluster_vouching',
-       'kept_deadlines', 'kept_formats', 'steady_time'],
+       'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_two_stores', 'cluster_values',
+       'cluster_vouching', 'kept_deadlines', 'kept_formats', 'steady_time'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'gossip_socket', 'key_file', 'network', 'numa', 'polling', 'port'],

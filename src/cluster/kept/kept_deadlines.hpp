@@ -26,7 +26,7 @@ class KeptDeadlines {
   // Call it with a reading that is newer than the calls above.
   void turn(const ClockReading& now);
 
-  // The end of a kept lock, by this node's clock at the last turn. `ahead_ns`: see RecentSteps.
+  // The end of a kept lock, by this node's clock at the last turn. `ahead_ns`: SteadyTime::ahead().
   [[nodiscard]] Nanoseconds end_of(const std::string& key, const StoredHold& hold,
                                    Nanoseconds ahead_ns) const;
 

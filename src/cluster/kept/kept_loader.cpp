@@ -180,8 +180,8 @@ void KeptLoader::load(std::size_t lcore, const ClockReading& now) {
     slots.set(next_slot_);
     for (const std::string& record : found->second.records) {
       StoredHold& hold = holds.emplace_back(decode_stored_hold(record).value());
-      const Nanoseconds end_ns = deadlines_.end_of(keys_.kept(next_slot_, hold.token), hold,
-                                                   member_.time().recent().ahead_ns);
+      const Nanoseconds end_ns =
+          deadlines_.end_of(keys_.kept(next_slot_, hold.token), hold, member_.time().ahead());
       are_corrected = are_corrected || end_ns > saturating_add(hold.until_ns, kSecond);
       hold.until_ns = end_ns;
     }

@@ -10,6 +10,7 @@ void Admission::consider_join(const ClockReading& now) {
   if (requests_.pending().waits_for(Purpose::kJoin) ||
       requests_.pending().waits_for(Purpose::kRead))
     return;
+  date_past(now);
   const bool due = now.tai.middle() >= context_.due.request_ns;
   if (const auto other = peer_with_another_key(peers_, self_, now)) {
     context_.notes.kept_out(
@@ -27,17 +28,12 @@ void Admission::consider_join(const ClockReading& now) {
       requests_.begin_read(now);
     return;
   }
-  if (past_.is_ahead_of(map_.version)) {
-    DRIFTLOCK_MARK("joiner-hears-of-a-lost-state", true);
+  if (past_.is_ahead_of(map_.version) || misses_a_renewal()) {
+    DRIFTLOCK_MARK("joiner-hears-of-a-lost-state", past_.is_ahead_of(map_.version));
     if (context_.notes.is_answered() || due) requests_.begin_read(now);
     return;
   }
-  // A peer that does not renew its record may live in a state that the coordinator has forgotten.
-  // Its messages tell which map and epochs it knows.
-  const bool listens =
-      !past_.restore_is_waited_out &&
-      now.tai.earliest <= saturating_add(joining_.read_at(), options_.ownership_ns);
-  if (listens && misses_a_peer(peers_, now)) {
+  if (listens(now)) {
     promises_.ask_peers(now);
     // If the clock was lost when the records arrived, the time of listening has not begun.
     if (due && joining_.read_at() == kNever) requests_.begin_read(now);
@@ -60,6 +56,51 @@ void Admission::consider_join(const ClockReading& now) {
   if (due) requests_.begin_read(now);  // to see whether the record is renewed
 }
 
+void Admission::date_past(const ClockReading& now) {
+  view_.date_anew();
+  const Nanoseconds horizon_ns = joining_.disk_horizon();
+  if (horizon_ns <= self_.horizon_tai_ns) return;
+  self_.horizon_tai_ns = horizon_ns;
+  if (horizon_ns > now.tai.earliest) tenure_.vouching().inherit(horizon_ns, now);
+}
+
+// The next read shows that renewal, or else that the coordinator was restored.
+bool Admission::misses_a_renewal() const {
+  return !past_.restore_is_waited_out && std::ranges::any_of(peers_, [this](const auto& each) {
+    const std::int64_t revision = each.second.mod_revision;
+    return revision != 0 && revision < view_.told_renewals().revision_of(each.first);
+  });
+}
+
+// A peer that does not renew its record may live in a state that the coordinator has forgotten. Its
+// news tell which map, epochs and renewal it knows. Or its record only looks old, because this
+// clock is ahead: then its news or its next renewal show by how much.
+bool Admission::listens(const ClockReading& now) const {
+  const bool doubts_clock = joining_.follows_another_home() && !context_.time.was_compared();
+  const Nanoseconds span_ns = options_.ownership_ns + (doubts_clock ? options_.quiet_ns() : 0);
+  if (past_.restore_is_waited_out || now.tai.earliest > saturating_add(joining_.read_at(), span_ns))
+    return false;
+  return std::ranges::any_of(peers_, [&](const auto& each) {
+    return !view_.told_renewals().has_told(each.first) &&
+           (doubts_clock || each.second.record.earliest_lease_end() < now.tai.earliest);
+  });
+}
+
+bool Admission::has_peer_elsewhere() {
+  if (!past_.skips_epochs) return false;
+  const std::optional<NodeId> other =
+      view_.told_renewals().find_elsewhere(quorum_.voters(), peers_, past_.restored_by_ns);
+  if (!other) return false;
+  const std::string id = std::to_string(*other);
+  context_.notes.kept_out(
+      "this node does not join: node " + id +
+          " serves by another etcd, and both would grant the same locks. Give all nodes the same "
+          "cluster.etcd_endpoints. If node " +
+          id + " is stopped for good, run `driftlock cluster remove " + id + "` here",
+      true);
+  return true;
+}
+
 void Admission::begin_join(const ClockReading& now) {
   DRIFTLOCK_ASSERT(context_.phase == MemberPhase::kJoining && tenure_.serve_until() == kLongAgo);
   const bool has_map = view_.revisions().map != 0;
@@ -71,7 +112,8 @@ void Admission::begin_join(const ClockReading& now) {
   resumption_.absent_since(before ? before->earliest_lease_end() : kLongAgo);
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);
   const bool is_agreed = !(unheard || past_.skips_epochs) || agree_on_gap(unheard, now);
-  const std::optional<Nanoseconds> vouched_ns = is_agreed ? outlast_vouching(now) : std::nullopt;
+  std::optional<Nanoseconds> vouched_ns = is_agreed ? outlast_vouching(now) : std::nullopt;
+  if (vouched_ns && has_peer_elsewhere()) vouched_ns.reset();
   if (!vouched_ns) {
     if (now.tai.earliest > saturating_add(requests_.answered_at(), options_.renew_ns))
       look_for_peers(now);
@@ -81,7 +123,8 @@ void Admission::begin_join(const ClockReading& now) {
   given.raise({0, *vouched_ns});
   if (past_.restore_is_waited_out) {
     past_.leases_until_ns =
-        std::max({past_.leases_until_ns, past_.unrecorded_horizon_ns, *vouched_ns});
+        std::max({past_.leases_until_ns, past_.unrecorded_horizon_ns, *vouched_ns,
+                  view_.told_renewals().horizon_elsewhere(now.tai.latest)});
   }
   const std::optional<SlotMap> map =
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);

@@ -28,6 +28,10 @@ class Admission {
   void stay_out(std::optional<Note> why) { why_kept_out_ = std::move(why); }
 
  private:
+  void date_past(const ClockReading& now);
+  [[nodiscard]] bool misses_a_renewal() const;
+  [[nodiscard]] bool listens(const ClockReading& now) const;
+  [[nodiscard]] bool has_peer_elsewhere();
   void begin_join(const ClockReading& now);
   void look_for_peers(const ClockReading& now);
   [[nodiscard]] std::optional<Unheard> find_unheard(const ClockReading& now) const;

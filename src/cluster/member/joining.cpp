@@ -2,16 +2,31 @@
 
 #include <algorithm>
 
+#include "src/cluster/deadlines.hpp"
+#include "src/lock/lease_clock.hpp"
+
 namespace driftlock::cluster {
 
 Joining::Joining(const MemberOptions& options, const Incarnation& self)
     : options_(options), self_(self) {}
 
 // One renewal may be the late request of an incarnation that has ended. Two are not.
-bool Joining::found_record(const NodeRecord& record) {
+bool Joining::found_record(const NodeRecord& record, const Dating& dating) {
   if (has_predecessor() && ++found_.renewals >= 2) return false;
   found_.record = record;
+  found_.dating = dating;
   return true;
+}
+
+void Joining::date_anew(const SteadyTime& time) {
+  if (found_.record) {
+    const Nanoseconds later_ns = time.date_anew(found_.dating);
+    found_.record = later_by(*std::move(found_.record), later_ns);
+    found_.record->spread_ns = saturating_add(found_.record->spread_ns, later_ns);
+  }
+  if (self_.horizon_written_ns == 0) return;
+  if (disk_dating_.written_ns == 0) disk_dating_ = {self_.horizon_written_ns, time.arrival(), 0};
+  disk_horizon_ns_ = after_setting(disk_horizon_ns_, time.date_anew(disk_dating_));
 }
 
 void Joining::found_announcement(const Announcement& announcement, std::int64_t revision) {
@@ -64,7 +79,7 @@ Nanoseconds Joining::joins_after(const SlotMap* map, const KnownPast& past) cons
 
 // A reboot changes the home, but keeps the address and what is on the disk.
 bool Joining::replaces_another_machine() const {
-  if (!has_predecessor() || found_.identity.home == self_.identity.home) return false;
+  if (!follows_another_home()) return false;
   const bool was_rebooted =
       self_.map_version != 0 && found_.record->peer_endpoint() == self_.record.peer_endpoint();
   return !was_rebooted && found_.record->majority != 0;
@@ -75,7 +90,7 @@ std::uint32_t Joining::incarnation() const {
 }
 
 Unheard Joining::inherited(bool has_map, const ClockReading& now) const {
-  Unheard given{0, self_.record.horizon_tai_ns};
+  Unheard given{0, disk_horizon_ns_};
   if (has_predecessor()) {
     const bool on_disk = !found_.identity.known() || found_.identity.home == self_.identity.home;
     given.raise(

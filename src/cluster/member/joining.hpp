@@ -20,13 +20,21 @@ class Joining {
   Joining(const MemberOptions& options, const Incarnation& self);
 
   // The coordinator's answers. found_record() is false if another machine renews that record.
-  [[nodiscard]] bool found_record(const NodeRecord& record);
+  [[nodiscard]] bool found_record(const NodeRecord& record, const Dating& dating = {});
   void found_identity(const Identity& identity) { found_.identity = identity; }
   void found_announcement(const Announcement& announcement, std::int64_t revision);
   void found_all(const ClockReading& now);
   // `knows_nothing`: neither the coordinator nor the disk has told of a map or an epoch.
   void unanswered(bool knows_nothing);
   void forget() { found_ = {}; }
+  // Moves the deadlines of earlier incarnations, if this clock has proved ahead.
+  void date_anew(const SteadyTime& time);
+  // The horizon on this node's disk.
+  [[nodiscard]] Nanoseconds disk_horizon() const { return disk_horizon_ns_; }
+  // Whether only the time of day tells how long ago the predecessor has served.
+  [[nodiscard]] bool follows_another_home() const {
+    return has_predecessor() && found_.identity.home != self_.identity.home;
+  }
 
   [[nodiscard]] const std::optional<NodeRecord>& predecessor() const { return found_.record; }
   // `latest` when all records were first read; kNever before.
@@ -52,6 +60,7 @@ class Joining {
   struct Found {
     std::map<NodeId, Announced> announcements;
     std::optional<NodeRecord> record;
+    Dating dating;  // of that record
     Identity identity;
     std::uint32_t renewals = 0;  // of that record
     Nanoseconds read_at_ns = kNever;
@@ -67,6 +76,8 @@ class Joining {
   const MemberOptions& options_;
   const Incarnation self_;
   Found found_;
+  Nanoseconds disk_horizon_ns_ = self_.record.horizon_tai_ns;
+  Dating disk_dating_;
   bool was_unanswered_ = false;
 };
 

@@ -119,6 +119,7 @@ void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer
   if (answer.succeeded && joins) {
     context_.phase = MemberPhase::kMember;
     context_.past.skips_epochs = false;
+    view_.told_renewals().clear();
     context_.notes.joined();
   }
   // A watch may have reported a newer map already.

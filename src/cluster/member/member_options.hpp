@@ -49,6 +49,8 @@ struct Incarnation {
   Nanoseconds unknown_leases_ns = 0;
   Voters voters{};
   RecentSteps steps{};
+  // After a reboot: when the horizon was written, which may be any time ago. Otherwise 0.
+  Nanoseconds horizon_written_ns = 0;
 };
 
 }  // namespace driftlock::cluster

@@ -15,4 +15,5 @@ member_sources = files(
   'store_view.cpp',
   'take_over.cpp',
   'tenure.cpp',
+  'told_renewals.cpp',
   'vouching.cpp')

@@ -78,7 +78,9 @@ PeerMessage Promises::news_to(NodeId node) const {
           .map_version = view_.newest_version(),
           .highest_epoch = past_.highest_epoch,
           .horizon_tai_ns = std::max(lease_.horizon(), self_.horizon_tai_ns),
-          .vouched = vouching_.statement(context_.now())};
+          .vouched = vouching_.statement(context_.now()),
+          .renewed_at_ns = tenure_.confirmed_at(),
+          .confirmed_revision = context_.is_member() ? lease_.written().revision : 0};
 }
 
 // The news carry the proposal, and the answer to the enquiry confirms it.
@@ -112,6 +114,7 @@ void Promises::received(const PeerMessage& message) {
   }
   quorum_.heard(message.from, message.highest_epoch);
   vouching_.heard(message, now);
+  if (!context_.is_member()) view_.told_renewals().heard(message);
   const auto found = peers_.find(message.from);
   if (found == peers_.end()) {
     past_.unrecorded_horizon_ns = std::max(past_.unrecorded_horizon_ns, message.horizon_tai_ns);

@@ -42,8 +42,12 @@ CoordinatorRequest& StoreRequests::ask(Purpose purpose, const ClockReading& now)
   open.known = {{keys_.map(), revisions_.map},
                 {keys_.node(self_.id), revisions_.self},
                 {identity, revisions_.identity}};
-  for (const auto& [id, peer] : view_.peers())
-    open.known.push_back({keys_.node(id), peer.mod_revision});
+  const bool believes_peers =
+      context_.phase == MemberPhase::kJoining && !context_.past.restore_is_waited_out;
+  for (const auto& [id, peer] : view_.peers()) {
+    const std::int64_t told = believes_peers ? view_.told_renewals().revision_of(id) : 0;
+    open.known.push_back({keys_.node(id), std::max(peer.mod_revision, told)});
+  }
   open.map_version = context_.past.map_version;
   open.outdated = context_.past.is_ahead_of(view_.map().version);
   request.then = request.otherwise = {keys_.map(), keys_.map_written(), keys_.nodes(), identity};

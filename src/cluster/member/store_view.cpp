@@ -60,11 +60,33 @@ void take_record(const NodeRecord& written, std::int64_t revision, const SteadyT
 
 void StoreView::absorb_map(const CoordinatorAnswer& answer, Nanoseconds horizon_ns) {
   revisions_.newest = std::max(revisions_.newest, answer.revision);
+  compare_clocks(answer);
   if (const KeyValue* map = find(answer, keys_.map())) {
     read_map(*map, find(answer, keys_.map_written()), horizon_ns);
   } else if (reads(answer, keys_.map()) && revisions_.map == 0) {
     if (std::exchange(map_, {}).version != 0) ++map_changes_;
   }
+}
+
+// A record that appears after the first read was written just now. The first record of a peer comes
+// together with a map that this peer has dated.
+void StoreView::compare_clocks(const CoordinatorAnswer& answer) {
+  if (revisions_.nodes == 0) return;
+  for (const KeyValue& pair : answer.read) {
+    if (!pair.key.starts_with(keys_.nodes()) || pair.mod_revision <= revisions_.nodes) continue;
+    const Result<NodeRecord> record = decode_node_record(pair.value);
+    if (record.ok() && record->id != self_.id && record->written_ns != 0)
+      context_.time.compare_with(record->id, record->start, record->written_ns);
+  }
+}
+
+// A starting node reads the coordinator before it has heard a peer's clock.
+void StoreView::date_anew() {
+  if (const Nanoseconds later_ns = context_.time.date_anew(map_dating_); later_ns != 0) {
+    map_ = later_by(map_, later_ns);
+    ++map_changes_;
+  }
+  joining_.date_anew(context_.time);
 }
 
 void StoreView::absorb_records(const CoordinatorAnswer& answer) {
@@ -120,9 +142,9 @@ void StoreView::read_map(const KeyValue& pair, const KeyValue* written, Nanoseco
     slot.handed_over = same ? before.handed_over : known_holders_[i];
     known_holders_.reset(i);
   }
-  const Nanoseconds shift_ns =
-      context_.time.shift_in(time_of_writing(pair, written), context_.time.arrival());
-  take_map(later_by(*map, shift_ns), pair.mod_revision, horizon_ns);
+  const Dating dating = context_.time.date(time_of_writing(pair, written));
+  take_map(later_by(*map, dating.shift_ns), pair.mod_revision, horizon_ns);
+  map_dating_ = dating;
 }
 
 void StoreView::take_map(const SlotMap& map, std::int64_t revision, Nanoseconds horizon_ns) {
@@ -140,6 +162,7 @@ void StoreView::take_map(const SlotMap& map, std::int64_t revision, Nanoseconds 
     slot.leases_until_tai_ns = std::max(
         {slot.leases_until_tai_ns, before.leases_until_tai_ns, renamed ? horizon_ns : kLongAgo});
   }
+  map_dating_ = {};
   map_.version = map.version;
   map_.has_kept = map.has_kept;
   ++map_changes_;
@@ -168,8 +191,7 @@ void StoreView::absorb_nodes(const CoordinatorAnswer& answer) {
     }
     seen.push_back(record.value().id);
     if (record.value().id == self_.id) {
-      absorb_self(as_read(record.value(), context_.time.arrival(), context_.time),
-                  pair.mod_revision);
+      absorb_self(record.value(), pair.mod_revision);
       continue;
     }
     PeerState& peer = peers_[record.value().id];
@@ -192,17 +214,20 @@ void StoreView::absorb_nodes(const CoordinatorAnswer& answer) {
     const bool there = std::find(seen.begin(), seen.end(), it->first) != seen.end();
     // An owner whose record is gone still owns, until somebody takes over.
     if (!there) it->second.mod_revision = 0;
-    it = there || map_.count_of(it->first) != 0 ? std::next(it) : peers_.erase(it);
+    const bool stays = there || map_.count_of(it->first) != 0;
+    if (!stays) context_.time.forget(it->first);
+    it = stays ? std::next(it) : peers_.erase(it);
   }
 }
 
-void StoreView::absorb_self(const NodeRecord& record, std::int64_t revision) {
+void StoreView::absorb_self(const NodeRecord& written, std::int64_t revision) {
+  const NodeRecord record = as_read(written, context_.time.arrival(), context_.time);
   const bool newer = revision > revisions_.self;
   if (revision >= revisions_.self) recorded_state_ = record.state;
   revisions_.self = std::max(revisions_.self, revision);
   if (!newer) return;
   if (context_.phase == MemberPhase::kReading || context_.phase == MemberPhase::kJoining) {
-    if (!joining_.found_record(record))
+    if (!joining_.found_record(record, context_.time.date(written.written_ns)))
       context_.end_service(record, place_of(record) + " is running, and renews its record");
   } else if (context_.phase == MemberPhase::kMember && !same_machine(record, self_)) {
     context_.end_service(record, place_of(record) + " has taken its place");

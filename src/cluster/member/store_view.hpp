@@ -9,6 +9,7 @@
 #include "src/cluster/coordinator.hpp"
 #include "src/cluster/member/joining.hpp"
 #include "src/cluster/member/member_context.hpp"
+#include "src/cluster/member/told_renewals.hpp"
 
 namespace driftlock::cluster {
 
@@ -30,6 +31,9 @@ class StoreView {
   void absorb_map(const CoordinatorAnswer& answer, Nanoseconds horizon_ns);
   void take_map(const SlotMap& map, std::int64_t revision, Nanoseconds horizon_ns);
   void absorb_records(const CoordinatorAnswer& answer);
+  // Before the join: moves the map's and the predecessor's deadlines, if this clock has proved
+  // ahead.
+  void date_anew();
   // The coordinator has written this node's record, and with a join its identity too.
   void note_written(std::int64_t revision, bool has_joined);
   // The coordinator was restored, so its revisions count anew.
@@ -54,11 +58,14 @@ class StoreView {
   [[nodiscard]] Peers& peers() { return peers_; }
   [[nodiscard]] const Peers& peers() const { return peers_; }
   [[nodiscard]] Joining& joining() { return joining_; }
+  [[nodiscard]] ToldRenewals& told_renewals() { return told_renewals_; }
+  [[nodiscard]] const ToldRenewals& told_renewals() const { return told_renewals_; }
 
  private:
+  void compare_clocks(const CoordinatorAnswer& answer);
   void read_map(const KeyValue& pair, const KeyValue* written, Nanoseconds horizon_ns);
   void absorb_nodes(const CoordinatorAnswer& answer);
-  void absorb_self(const NodeRecord& record, std::int64_t revision);
+  void absorb_self(const NodeRecord& written, std::int64_t revision);
   void absorb_identity(const CoordinatorAnswer& answer);
 
   MemberContext& context_;
@@ -67,11 +74,13 @@ class StoreView {
   KnownPast& past_ = context_.past;
   Revisions revisions_;
   SlotMap map_;
+  Dating map_dating_;
   std::uint64_t map_changes_ = 0;
   SlotSet known_holders_;
   Peers peers_;
   NodeState recorded_state_ = NodeState::kUp;
   Joining joining_;
+  ToldRenewals told_renewals_;
 };
 
 }  // namespace driftlock::cluster

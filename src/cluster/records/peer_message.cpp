@@ -37,7 +37,8 @@ std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& 
   record.from = message.from;
   record.to = message.to;
   record.incarnation = message.incarnation;
-  record.sequence = message.sequence;
+  record.sequence =
+      message.op == PeerOp::kNews ? message.confirmed_revision.value_or(0) : message.sequence;
   record.map_version = message.map_version;
   record.highest_epoch = message.highest_epoch;
   record.lease_end_ns = message.lease_end_tai_ns;
@@ -90,7 +91,11 @@ std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datag
   message.from = record.from;
   message.to = record.to;
   message.incarnation = record.incarnation;
-  message.sequence = record.sequence;
+  if (op == PeerOp::kNews) {
+    message.confirmed_revision = static_cast<std::int64_t>(record.sequence);
+  } else {
+    message.sequence = record.sequence;
+  }
   message.map_version = record.map_version;
   message.highest_epoch = record.highest_epoch;
   message.lease_end_tai_ns = record.lease_end_ns;

@@ -48,6 +48,9 @@ struct PeerMessage {
   VouchStatement vouched{};
   // When the sender asked for its last confirmed renewal; 0: its release does not say.
   Nanoseconds renewed_at_ns = 0;
+  // Only in kNews: the coordinator's revision of that renewal; 0: the sender is no member, or its
+  // release does not say.
+  std::optional<std::int64_t> confirmed_revision{};
   bool retires = false;      // kPromise: this incarnation will never take slots over
   bool brings_kept = false;  // the sender has kept locks that the coordinator lacks
   // See MessageTimes. A mark of 0: the sender's release has none.

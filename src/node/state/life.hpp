@@ -6,6 +6,7 @@
 // directory at a time.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -64,6 +65,10 @@ class Life {
   // its steps before that record. After a reboot the interval has no end.
   [[nodiscard]] Interval expected_time() const;
   [[nodiscard]] const cluster::RecentSteps& steps_before() const { return written_before_.steps; }
+  // When the last record was written, if that was before this boot; otherwise 0.
+  [[nodiscard]] Nanoseconds written_before_boot() const {
+    return written_before_.this_boot ? 0 : std::max<Nanoseconds>(written_before_.tai_ns, 0);
+  }
   // For the next record_horizon(), by its caller.
   void note_clock(Nanoseconds latest_ns, const cluster::RecentSteps& steps) {
     noted_ = {.latest_ns = latest_ns, .steps = steps};

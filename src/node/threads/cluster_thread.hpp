@@ -77,6 +77,7 @@ class ClusterThread final : private cluster::ClusterHost {
     Nanoseconds unknown_leases_ns = 0;
     cluster::Voters voters;
     cluster::RecentSteps steps;
+    Nanoseconds horizon_written_ns = 0;
     std::vector<ClusterKeys> keys;        // not empty
     std::vector<std::string> kept_alone;  // see cluster::ClusterNodeOptions
     const Lcores& lcores;

@@ -37,7 +37,8 @@ struct [[gnu::packed, gnu::may_alias]] PeerRecord {
   std::uint32_t incarnation = 0;
   // the highest epoch of any token that the sender knows of; 0: not stated
   std::uint32_t highest_epoch = 0;
-  // the number of the request; in operation 3, digests of the client's host and incarnation, or 0
+  // the number of the request; in operation 3, digests of the client's host and incarnation, or 0;
+  // in operation 9, etcd's revision of the sender's last confirmed renewal, or 0
   std::uint64_t sequence = 0;
   // the newest map that the sender knows
   std::uint64_t map_version = 0;
@@ -51,8 +52,8 @@ struct [[gnu::packed, gnu::may_alias]] PeerRecord {
   std::int64_t vouched_at_ns = 0;
   // the latest lease horizon that the sender has vouched for
   std::int64_t vouched_horizon_ns = 0;
-  // in operations 1 and 2: when the sender asked for its last renewal that etcd confirmed; 0: not
-  // stated
+  // in operations 1, 2 and 9: when the sender asked for its last renewal that etcd confirmed; 0:
+  // not stated
   std::int64_t renewed_at_ns = 0;
   // the time of sending, in a form that only the sender interprets; 0: not stated
   std::uint64_t mark = 0;

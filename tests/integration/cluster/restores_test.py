@@ -68,5 +68,18 @@ def case_directory_of_format_3(service):
     until("the voters are learnt again", lambda: voters.exists() and voters.read_text() == listed)
 
 
+def case_nodes_are_pointed_at_another_etcd(service):
+    start_cluster(service)
+    before, other = token(service, 1), "http://127.0.0.9:2379"
+    service.start_etcd("--listen-peer-urls=http://127.0.0.9:2380", data="other", url=other)
+    for number in (1, 2):
+        service.restart(number, cluster__etcd_endpoints=other).wait_for("node 3 serves by another etcd")
+        assert "cluster.etcd_endpoints" in service.ask(number, "status")["not_ready_because"]
+    between = token(service, 3)
+    assert not any("joined as node" in service.nodes[number].output for number in (1, 2))
+    service.restart(3, cluster__etcd_endpoints=other)
+    assert before < between < token(service, 1)
+
+
 if __name__ == "__main__":
     run_cases(globals())

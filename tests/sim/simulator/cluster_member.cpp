@@ -62,7 +62,7 @@ void SimMember::started() {
   thread_.begin_life();
   duties_.reset();
   seen_duties_ = nullptr;
-  const cluster::Identity identity{home_, identities_.next()};
+  const cluster::Identity identity{home_ + node_.boot(), identities_.next()};
   const cluster::EngineAccess lcore{node_.engine(), &node_.counters(), &duties_,
                                     [this](EngineTask& task) { run_on_lcore(task); }};
   ClusterHost& host = *this;
@@ -72,7 +72,7 @@ void SimMember::started() {
       plan_.options,
       cluster::Incarnation{record_of(id_, plan_, node_), identity, highest_epoch_, map_version_,
                            kEpochOfTheDay, is_doubted ? plan_.options.member.term_default_ns : 0,
-                           voters_, node_.steps_before()},
+                           voters_, node_.steps_before(), node_.written_before_boot()},
       std::vector{lcore}, host);
   store_.watch(plan_.index, thread_.life());
   blocked_ = false;

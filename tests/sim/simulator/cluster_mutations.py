@@ -180,9 +180,21 @@ CLUSTER_MUTATIONS = [
         ("src/cluster/cluster_node.cpp", "member_.giver().judge_disk(!was_behind);",
          "member_.giver().judge_disk(!MUTANT && !was_behind);")]),
     ("wrong-time-is-waited-out", "a deadline that was written while clocks were ahead counts by the time of day", [
-        (STEADY, "written_ns <= 0 ? kNever", "MUTANT || written_ns <= 0 ? kNever")]),
+        (STEADY, "if (written_ns <= 0) return", "if (MUTANT || written_ns <= 0) return")]),
     ("read-by-the-set-clock", "a node whose clock was set forward first finds the others' leases over", [
-        (STEADY, "std::min(-slowest_ns_,", "std::min(MUTANT ? -jumped() : -slowest_ns_,")]),
+        (STEADY, "std::min(slowest_shift(),", "std::min(MUTANT ? -jumped() : slowest_shift(),")]),
+    ("clocks-not-compared", "a node that has rebooted reads deadlines by its time of day", [
+        (STEADY, "if (!has_begun()) return;", "if (MUTANT || !has_begun()) return;")]),
+    ("past-not-dated-anew", "a node that finds its clock ahead keeps the deadlines that it has read before", [
+        (JOIN, "  date_past(now);", "  if (!MUTANT) date_past(now);")]),
+    ("other-coordinator-joined", "a node takes another coordinator for a restored one, though its peers renew", [
+        (JOIN, "if (vouched_ns && has_peer_elsewhere())", "if (!MUTANT && vouched_ns && has_peer_elsewhere())")]),
+    ("told-renewal-ignored", "a node joins a copy of the coordinator that has the same map", [
+        ("src/cluster/member/told_renewals.cpp", "return found == told_.end() ? 0",
+         "return MUTANT || found == told_.end() ? 0")]),
+    ("forced-before-it-is-stored", "force-release frees a lock whose holder may resume at the next owner", [
+        ("src/lock/suspects.cpp", "if (hold != nullptr && hold->is_resumable())",
+         "if (!MUTANT && hold != nullptr && hold->is_resumable())")]),
     ("written-by-the-set-clock", "a node whose clock was set back first writes leases that others find over", [
         (STEADY, "std::max(fastest_ns_ + error_ns,", "std::max(MUTANT ? kLongAgo : fastest_ns_ + error_ns,")]),
     ("kept-by-the-time-of-day", "a new owner whose clock was set forward ends kept locks early", [
@@ -209,6 +221,8 @@ SEARCHES = {
     "resumed-by-a-ticket": "--nodes 3 --resume --faults partition,node-crash --often 5",
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
     "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash --often 3 --kept-locks --keys 16 --duration 8",
+    "clocks-not-compared": "--nodes 3 --faults node-crash --often 3 --wrong-reboots",
+    "past-not-dated-anew": "--nodes 3 --faults node-crash,partition --often 3 --wrong-reboots",
     "swap-forgotten": "--nodes 3 --faults etcd-held,node-freeze,drain,move --often 3",
     "divided-group-believed": "--nodes 2 --faults grant-moved --often 5 --keys 3",
     "moved-grant-not-counted": "--nodes 3 --faults grant-moved,loss --often 10",
@@ -224,6 +238,9 @@ SEARCHES = {
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
     "yields-before-it-is-stored": "EngineResume.*",
+    "forced-before-it-is-stored": "*ForcedHold.*",
+    "other-coordinator-joined": "*TwoStores.*",
+    "told-renewal-ignored": "*TwoStores.*",
     "doubtful-hold-recorded": "EngineResume.*",
     "restored-record-believed": "EngineResume.*",
     "resumed-in-a-left-session": "EngineResume.*",

@@ -93,7 +93,10 @@ void SimNode::start(bool awaits_kept) {
     steady_ = cluster::SteadyTime(written_.steps);
     seen_off_ns_ = 0;
     horizon_of_peers_ns_ = kLongAgo;
+    written_before_boot_ns_ =
+        written_.boot == boot_ ? 0 : std::max<Nanoseconds>(written_.tai_ns, 0);
     time_.restart([this, then = written_] {
+      if (then.boot != boot_) return Interval{then.tai_ns, kNever};
       return after_uptime({then.tai_ns, then.latest_ns},
                           static_cast<Nanoseconds>(time_.ticks()) - then.local_ns);
     });
@@ -325,9 +328,13 @@ ClockReading SimNode::read_for_horizon() {
 SimNode::Written SimNode::read_for_writing() {
   const ClockReading now = time_.read();
   if (now.state == ClockState::kLost) return written_;
-  return {now.tai.earliest, static_cast<Nanoseconds>(time_.ticks()),
-          time_.off_ns(),   now.tai.latest,
-          steady_.jumped(), steady_.recent()};
+  return {now.tai.earliest,
+          static_cast<Nanoseconds>(time_.ticks()),
+          time_.off_ns(),
+          now.tai.latest,
+          steady_.jumped(),
+          steady_.recent(),
+          boot_};
 }
 
 HorizonPlan SimNode::plan_horizon(const LeaseHorizon& on_disk) const {

@@ -109,6 +109,11 @@ class SimNode {
   [[nodiscard]] Nanoseconds disk_horizon() const { return horizon_.on_disk().last(); }
   [[nodiscard]] Nanoseconds leases_before_end() const { return leases_before_.last(); }
   [[nodiscard]] cluster::RecentSteps steps_before() const { return written_.steps; }
+  // The machine's uptime begins anew before the next start.
+  void reboot() { ++boot_; }
+  [[nodiscard]] std::uint32_t boot() const { return boot_; }
+  // As Life::written_before_boot().
+  [[nodiscard]] Nanoseconds written_before_boot() const { return written_before_boot_ns_; }
   // An lcore notices a step of the clock before it runs a task.
   void follow_clock();
 
@@ -127,6 +132,7 @@ class SimNode {
     Nanoseconds latest_ns = kNever;
     Nanoseconds jumped_ns = 0;  // in a cluster
     cluster::RecentSteps steps{};
+    std::uint32_t boot = 0;
   };
   [[nodiscard]] Written read_for_writing();
   // Steady in a cluster.
@@ -162,6 +168,8 @@ class SimNode {
   std::unique_ptr<Fast> fast_path_;
 
   std::uint32_t epoch_ = 0;  // on disk
+  std::uint32_t boot_ = 0;
+  Nanoseconds written_before_boot_ns_ = 0;
   Nanoseconds horizon_cap_ns_ = kNever;
   Nanoseconds horizon_of_peers_ns_ = kLongAgo;
   LeaseHorizon leases_before_;  // on disk when this life began

@@ -107,6 +107,8 @@ struct SimOptions {
   // counts only if the same seed has none without the safeguards.
   bool compare = false;
   bool has_safeguards = true;
+  // Nodes reboot, and the first node's clock is then wrong by up to a day, and does not know it.
+  bool reboots = false;
   bool advances = false;     // locks are granted in advance, to anyone who takes that
   bool resumes = false;      // most programs may resume their locks
   bool keeps_locks = false;  // programs also use kept locks, values and groups over several nodes

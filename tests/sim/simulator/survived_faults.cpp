@@ -26,6 +26,7 @@ class Script {
   }
   void wait(Nanoseconds span_ns) { at_ns_ += span_ns; }
   void choose_node(std::uint32_t nodes) { node_ = static_cast<int>(random_.below(nodes)); }
+  void choose_first_node() { node_ = 0; }
   void choose_next_node(std::uint32_t nodes) { node_ = (node_ + 1) % static_cast<int>(nodes); }
   template <std::size_t Count>
   [[nodiscard]] FaultKind any_of(const std::array<FaultKind, Count>& kinds) {
@@ -99,6 +100,12 @@ void plan_wrong_clock(Script& script, std::uint32_t nodes, std::uint64_t variant
 
 std::vector<Fault> plan_survived_faults(const SimOptions& options) {
   Script script(options);
+  if (options.reboots) {
+    script.choose_first_node();
+    script.at_one(options.seed % 4 == 0 ? FaultKind::kNodeRestart : FaultKind::kNodeCrash,
+                  script.ms(10, 7000));
+    return script.faults();
+  }
   switch (options.seed % 7) {
     case 0:  // a slow coordinator, and one node pauses
       script.at_all(FaultKind::kStoreSlow, kLongNs, script.ms(100, 2400));

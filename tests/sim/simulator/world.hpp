@@ -29,12 +29,14 @@ class World {
     int suspects = 0;
     int holdovers = 0;
     int losts = 0;
+    Nanoseconds wrong_ns = 0;  // since its last reboot
     bool is_set_back = false;
   };
 
   void make_nodes();
   void make_cluster();
   void start(Place& place);
+  void start_after(const Fault& fault, Place& place);
   void crash(Place& place);
   void make_clients();
   [[nodiscard]] NodePlan node_plan();

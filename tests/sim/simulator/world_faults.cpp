@@ -153,15 +153,36 @@ void World::inject(const Fault& fault) {
   }
 }
 
+// The wrong clock is corrected by a step, at the latest when the faults are over.
+void World::start_after(const Fault& fault, Place& place) {
+  Random random(options_.seed, static_cast<std::uint64_t>(fault.until_ns) + place.index);
+  if (!options_.reboots || cluster_ == nullptr || (place.index != 0 && random.chance(0.5)))
+    return start(place);
+  const auto correct = [&place] { place.node->time().step(-std::exchange(place.wrong_ns, 0)); };
+  correct();
+  if (place.index == 0 && events_.now_ns() < options_.duration_ns) {
+    events_.source_has_stepped = events_.step_is_counted = true;
+    place.wrong_ns = (random.chance(0.5) ? 1 : -1) * random.spread(kSecond / 2, 86'400 * kSecond);
+    place.node->time().step(place.wrong_ns);
+    events_.trace("node 1 reboots, off by " + std::to_string(place.wrong_ns / kMillisecond) +
+                  " ms");
+    events_.at(
+        std::min(events_.now_ns() + random.spread(kSecond, 60 * kSecond), options_.duration_ns),
+        correct);
+  }
+  place.node->reboot();
+  start(place);
+}
+
 void World::end(const Fault& fault, Place& place) {
   SimNode& node = *place.node;
   switch (fault.kind) {
     case FaultKind::kAllStop:
     case FaultKind::kNodeRestart:
       if (node.up()) crash(place);  // it did not end in time
-      return start(place);
+      return start_after(fault, place);
     case FaultKind::kNodeCrash:
-      if (!node.up()) start(place);
+      if (!node.up()) start_after(fault, place);
       return;
     case FaultKind::kNodeSuspect:
       if (--place.suspects == 0) node.time().suspect_ns = 0;

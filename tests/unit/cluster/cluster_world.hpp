@@ -29,6 +29,7 @@ class ClusterWorld {
     bool running = true;                       // false: stopped or dead
     bool reaches_store = true;
     bool reaches_peers = true;
+    bool uses_other_store = false;
     bool knows_vouching = true;      // false: its messages are those of an earlier release
     Nanoseconds clock_error_ns = 0;  // within half_width
     Nanoseconds doubt_ns = 0;        // on top of every node's half width
@@ -90,6 +91,7 @@ class ClusterWorld {
   }
 
   [[nodiscard]] MemoryStore save_store() const { return store_; }
+  void set_other_store(const MemoryStore& store) { other_store_ = store; }
   // Requests that are under way are lost with the store that they were sent to.
   void put_back_store(const MemoryStore& before) {
     store_ = before;
@@ -169,6 +171,7 @@ class ClusterWorld {
     std::size_t node;
     std::uint32_t incarnation;
     CoordinatorRequest request;
+    bool is_for_other;
   };
   struct Answer {
     Nanoseconds at_ns;
@@ -181,6 +184,8 @@ class ClusterWorld {
     std::size_t from;
     std::size_t to;
     PeerMessage message;
+    std::uint64_t start;
+    Nanoseconds latest_ns;
   };
 
   bool chance(double probability) {
@@ -210,12 +215,13 @@ class ClusterWorld {
       answer.trouble = "lost";
       const bool reached = store_up && nodes_[each.node].reaches_store;
       if (reached && !chance(store_fails / 2)) {
-        answer = store_.apply(each.request);
-        if (answer.succeeded && !each.request.puts.empty()) tell_watchers(each.request, answer);
+        answer = (each.is_for_other ? other_store_ : store_).apply(each.request);
+        if (answer.succeeded && !each.request.puts.empty()) tell_watchers(each, answer);
         // Applied, and the answer is lost; or it fails now and is applied later all the same.
         if (chance(store_fails / 2)) answer = {each.request.id, false, false, 0, {}, {}, "lost"};
       } else if (reached && chance(0.5)) {
-        later.push_back({now_ns + some(200 * kMillisecond), each.node, 0, each.request});
+        later.push_back(
+            {now_ns + some(200 * kMillisecond), each.node, 0, each.request, each.is_for_other});
       }
       answers_.push_back(
           {now_ns + (answer.reached ? some(store_delay_ns) : some(100 * kMillisecond)), each.node,
@@ -224,15 +230,15 @@ class ClusterWorld {
     requests_ = std::move(later);
   }
 
-  void tell_watchers(const CoordinatorRequest& request, const CoordinatorAnswer& answer) {
+  void tell_watchers(const Request& asked, const CoordinatorAnswer& answer) {
     CoordinatorAnswer seen;
     seen.reached = seen.succeeded = true;
     seen.revision = answer.revision;
-    for (const KeyValue& put : request.puts) {
+    for (const KeyValue& put : asked.request.puts) {
       seen.read.push_back({put.key, put.value, answer.revision});
     }
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      if (!nodes_[i].reaches_store) continue;
+      if (!nodes_[i].reaches_store || nodes_[i].uses_other_store != asked.is_for_other) continue;
       answers_.push_back({now_ns + some(store_delay_ns), i, nodes_[i].incarnation, seen});
     }
   }
@@ -267,9 +273,12 @@ class ClusterWorld {
         (node.running ? waiting : messages_aside_[each.to]).push_back(each);
       } else if (node.reaches_peers && nodes_[each.from].reaches_peers &&
                  each.message.to == node.record.id) {
+        static_cast<void>(node.member->now());
+        node.member->compare_clock(each.message.from, each.start, each.latest_ns);
         node.member->received(each.message);
         if (const auto news = node.member->promises().news_for(each.message))
-          waiting.push_back({now_ns, each.to, each.from, *news});
+          waiting.push_back(
+              {now_ns, each.to, each.from, *news, node.start, reading(node).tai.latest});
       }
     }
     messages_ = std::move(waiting);
@@ -285,7 +294,8 @@ class ClusterWorld {
     member.tenure().vouching().know_disk_horizon(node.disk_ns);
     CoordinatorRequest request;
     while (member.next_request(request)) {
-      requests_.push_back({now_ns + some(store_delay_ns), index, node.incarnation, request});
+      requests_.push_back(
+          {now_ns + some(store_delay_ns), index, node.incarnation, request, node.uses_other_store});
     }
     PeerMessage message;
     while (member.next_message(message)) {
@@ -296,7 +306,8 @@ class ClusterWorld {
         message.vouched = {};
         message.renewed_at_ns = 0;
       }
-      messages_.push_back({now_ns + some(kMillisecond), index, address->ipv4, message});
+      messages_.push_back({now_ns + some(kMillisecond), index, address->ipv4, message, node.start,
+                           reading(node).tai.latest});
     }
     MoveOrder order;
     // As HolderSender has it: not before the last one serves what it took over, or is given up.
@@ -352,6 +363,7 @@ class ClusterWorld {
   std::mt19937_64 random_;
   std::uint64_t starts_ = 0;
   MemoryStore store_;
+  MemoryStore other_store_;
   std::vector<Node> nodes_;
   std::vector<Request> requests_;
   std::vector<Answer> answers_;

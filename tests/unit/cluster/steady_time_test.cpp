@@ -89,5 +89,40 @@ TEST(SteadyTime, ALateStatementIsNoNewerThanTheMarkThatItRepeats) {
   EXPECT_EQ(read.vouched.stated_at_ns - read.spread_ns, asked_ns);
 }
 
+// Neither clock has counted a step.
+struct Rebooted : Machine {
+  Nanoseconds read_off(std::int64_t true_s, std::int64_t off_s) { return read(true_s + off_s, 0); }
+};
+
+TEST(SteadyTime, ALeadOverAPeerIsMeasured) {
+  for (const std::int64_t off_s : {-3600, 0, 3600}) {
+    Machine writer;
+    Rebooted reader;
+    const NodeRecord record = writer.write(writer.read(0, 0) + 20 * kSecond);
+    reader.read_off(3, off_s);
+    Dating dating = reader.time.date(record.written_ns);
+    const Nanoseconds stamp_ns = writer.read(4, 0);
+    const Nanoseconds now_ns = reader.read_off(4, off_s);
+    reader.time.compare_with(1, 7, stamp_ns);
+    EXPECT_EQ(reader.time.date_anew(dating), std::max<std::int64_t>(off_s, 0) * kSecond);
+    const Nanoseconds left_ns = record.lease_end_tai_ns + dating.shift_ns - now_ns;
+    EXPECT_GE(left_ns, 16 * kSecond);
+    EXPECT_LE(left_ns, (off_s < 0 ? 19 : 16) * kSecond);
+  }
+}
+
+TEST(SteadyTime, OneLateStampLeavesNoLead) {
+  Machine node;
+  const Nanoseconds now_ns = node.read(100, 0);
+  node.time.compare_with(1, 7, now_ns - 30 * kSecond);
+  EXPECT_EQ(node.time.ahead(), 30 * kSecond);
+  node.time.compare_with(1, 7, now_ns);
+  node.time.compare_with(1, 7, now_ns - 30 * kSecond);
+  EXPECT_EQ(node.time.ahead(), 0);
+  node.time.compare_with(1, 8, now_ns - 60 * kSecond);
+  EXPECT_EQ(node.time.ahead(), 60 * kSecond)
+      << "the peer's next incarnation may have another clock";
+}
+
 }  // namespace steady_time_test
 }  // namespace driftlock::cluster

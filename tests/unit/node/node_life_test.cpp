@@ -77,6 +77,30 @@ TEST_F(LifeTest, TheLongerLeasesOfSomeSlotsOutliveACrash) {
   EXPECT_EQ((*life)->leases_before(), horizon);
 }
 
+// Release 0.1.0 reads no further.
+TEST_F(LifeTest, TheFirstFourWordsCoverEveryLease) {
+  LeaseHorizon horizon(1000);
+  horizon.raise(17, 5000);
+  ASSERT_TRUE(Life::begin(directory_).value()->record_horizon(horizon, 900).ok());
+  std::string line;
+  std::getline(std::ifstream(directory_ + "/life"), line);
+  EXPECT_TRUE(line.starts_with("epoch 1 horizon_tai_ns 5000 ")) << line;
+}
+
+TEST_F(LifeTest, AStateDirectoryOfFormat12KeepsItsHorizons) {
+  std::filesystem::create_directories(directory_);
+  std::ofstream(directory_ + "/life")
+      << "epoch 12 horizon_tai_ns 345 map_version 0 written 300 up 9 "
+         "latest 310 longer 7:900 home 5 place b:1:2 serial 8\n";
+  LeaseHorizon horizon(345);
+  horizon.raise(7, 900);
+  for (int start = 0; start < 2; ++start) {
+    const auto life = Life::begin(directory_);
+    EXPECT_EQ(life.value()->leases_before(), horizon);
+    EXPECT_EQ(life.value()->written_before_boot(), 300);
+  }
+}
+
 // By a clock that never steps, while the machine stays up.
 TEST_F(LifeTest, AClockThatWasSetBetweenTwoLivesIsNoticed) {
   constexpr Nanoseconds kThen = 1000 * kSecond;

@@ -1,0 +1,51 @@
+// ToldRenewals: the renewals that peers say their coordinator has confirmed, while this node waits
+// to join. Owned by the StoreView. docs/ownership.md, "Two coordinators".
+//
+// A node that is pointed at another etcd sees just what it sees after a restore: an empty or an old
+// state. Only its peers can tell the difference, because their renewals go on.
+//
+// Invariant: a node does not join while a voter has a renewal that is newer than the restore, and
+// that this node's coordinator does not show.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/peers.hpp"
+#include "src/cluster/records/peer_message.hpp"
+
+namespace driftlock::cluster {
+
+class ToldRenewals {
+ public:
+  void heard(const PeerMessage& news);
+  void clear() { told_.clear(); }
+
+  [[nodiscard]] bool has_told(NodeId node) const { return told_.contains(node); }
+  // The coordinator has that node's record in this revision or a later one; 0: nothing was told.
+  [[nodiscard]] std::int64_t revision_of(NodeId node) const;
+  // A voter that has renewed at another coordinator after `since_ns`. Its silence changes nothing:
+  // it may be cut off, and serve on.
+  [[nodiscard]] std::optional<NodeId> find_elsewhere(const Voters& voters, const Peers& peers,
+                                                     Nanoseconds since_ns);
+  // The end of the leases that such voters have given there. One that was removed may have served
+  // until `now_ns`.
+  [[nodiscard]] Nanoseconds horizon_elsewhere(Nanoseconds now_ns) const;
+
+ private:
+  struct Told {
+    Nanoseconds stated_at_ns = kLongAgo;
+    std::int64_t revision = 0;  // 0: the peer is no member
+    Nanoseconds renewed_at_ns = kLongAgo;
+    Nanoseconds horizon_ns = kLongAgo;
+    Nanoseconds term_ns = 0;  // from the last news to the horizon in it
+    bool was_elsewhere = false;
+  };
+
+  std::map<NodeId, Told> told_;
+};
+
+}  // namespace driftlock::cluster

@@ -1,0 +1,75 @@
+// Nodes are pointed at another coordinator, one at a time. ClusterWorld checks at every step that
+// no slot has two owners, that epochs rise, and that nothing fresh is granted under an earlier
+// lease.
+#include "tests/unit/cluster/cluster_world.hpp"
+
+namespace driftlock::test {
+namespace cluster_two_stores_test {
+
+enum class Other { kEmpty, kOldCopy, kCopyWithTheSameMap };
+
+class TwoStores : public testing::TestWithParam<Other> {
+ protected:
+  TwoStores() {
+    world_.run(3 * kSecond);
+    if (GetParam() == Other::kOldCopy) world_.set_other_store(world_.save_store());
+    for (std::size_t node = 0; node < 3; ++node) world_.node(node).term_ns = 8 * kSecond;
+  }
+
+  void point_at_other(std::size_t node) {
+    world_.node(node).running = false;
+    world_.run(kSecond);
+    if (GetParam() == Other::kCopyWithTheSameMap && node == 0) {
+      world_.set_other_store(world_.save_store());
+      world_.run(2 * kSecond);
+    }
+    world_.node(node).uses_other_store = true;
+    world_.start(node);
+    world_.run(12 * kSecond);
+  }
+  bool waits(std::size_t node) {
+    return !world_.member(node).is_member() &&
+           world_.member(node).trouble().find("another etcd") != std::string::npos;
+  }
+  bool serves_all() {
+    return world_.run(20 * kSecond, [&] { return world_.served_by_all() == kSlotCount; });
+  }
+
+  ClusterWorld world_{3};
+};
+
+INSTANTIATE_TEST_SUITE_P(Each, TwoStores,
+                         testing::Values(Other::kEmpty, Other::kOldCopy,
+                                         Other::kCopyWithTheSameMap));
+
+TEST_P(TwoStores, NoNodeJoinsTheOtherBeforeAllHaveLeftTheFirst) {
+  for (std::size_t node = 0; node < 2; ++node) {
+    point_at_other(node);
+    ASSERT_TRUE(waits(0) && waits(node)) << world_.describe();
+    ASSERT_EQ(world_.served_by_all(), kSlotCount);
+  }
+  point_at_other(2);
+  EXPECT_TRUE(serves_all()) << world_.describe();
+}
+
+TEST_P(TwoStores, APeerThatIsCutOffMayServeOn) {
+  point_at_other(0);
+  point_at_other(1);
+  world_.node(2).reaches_peers = false;
+  world_.run(20 * kSecond);
+  EXPECT_TRUE(waits(0) && waits(1)) << world_.describe();
+  world_.node(2).running = false;
+  for (std::size_t node = 0; node < 2; ++node) world_.member(node).remove(3);
+  EXPECT_TRUE(serves_all()) << world_.describe();
+}
+
+TEST_P(TwoStores, ANodeThatIsPointedBackJoinsAgain) {
+  point_at_other(0);
+  world_.node(0).uses_other_store = false;
+  world_.start(0);
+  EXPECT_TRUE(world_.run(20 * kSecond, [&] { return world_.served(0) != 0; })) << world_.describe();
+  EXPECT_EQ(world_.member(1).counters().put_backs, 0U);
+}
+
+}  // namespace cluster_two_stores_test
+}  // namespace driftlock::test
