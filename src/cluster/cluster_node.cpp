@@ -45,10 +45,9 @@ Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& 
       channel_.admit(datagram, later_by(now, time.jumped() - time.recent().ahead_ns));
   if (!time.has_begun()) return arrival;  // its deadlines cannot be dated
   if (const auto message = message_for(member_, datagram, arrival)) {
-    const auto header = wire::load<wire::Header>(datagram.data());
-    if (header.error_ns != wire::kUnknownError) {
-      member_.compare_clock(message->from, header.session_id,
-                            saturating_add(header.time_ns, Nanoseconds{header.error_ns}));
+    if (auto stamp = stamp_of(message->from, datagram)) {
+      stamp->is_after_step = message->clock_was_set;
+      member_.compare_clock(*stamp);
     }
     kept_loader_.heard(*message);
     member_.received(message_times_.as_read(*message, shift_in(datagram, time)));

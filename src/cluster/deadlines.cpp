@@ -67,11 +67,16 @@ NodeRecord as_read(const NodeRecord& written, Nanoseconds arrival_ns, const Stea
   return record;
 }
 
-Nanoseconds shift_in(std::span<const std::uint8_t> datagram, const SteadyTime& time) {
+std::optional<PeerStamp> stamp_of(NodeId from, std::span<const std::uint8_t> datagram) {
   const auto header = wire::load<wire::Header>(datagram.data());
-  const bool is_dated = header.error_ns != wire::kUnknownError;
-  return time.shift_in(is_dated ? saturating_add(header.time_ns, -Nanoseconds{header.error_ns}) : 0,
-                       time.arrival());
+  if (header.error_ns == wire::kUnknownError) return std::nullopt;
+  const Nanoseconds error_ns = header.error_ns;
+  return PeerStamp{from, header.session_id, saturating_add(header.time_ns, -error_ns),
+                   2 * error_ns};
+}
+
+Nanoseconds shift_in(std::span<const std::uint8_t> datagram, const SteadyTime& time) {
+  return time.shift_in(stamp_of(0, datagram).value_or(PeerStamp{}).earliest_ns, time.arrival());
 }
 
 PeerMessage MessageTimes::as_written(const PeerMessage& own) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <span>
 
 #include "src/cluster/records/node_record.hpp"
@@ -21,6 +22,9 @@ namespace driftlock::cluster {
 [[nodiscard]] NodeRecord as_written(const NodeRecord& own, const SteadyTime& time);
 [[nodiscard]] NodeRecord as_read(const NodeRecord& written, Nanoseconds arrival_ns,
                                  const SteadyTime& time);
+// Nothing if the sender's clock is lost.
+[[nodiscard]] std::optional<PeerStamp> stamp_of(NodeId from,
+                                                std::span<const std::uint8_t> datagram);
 // SteadyTime::shift_in() for a datagram between nodes that has just arrived.
 [[nodiscard]] Nanoseconds shift_in(std::span<const std::uint8_t> datagram, const SteadyTime& time);
 

@@ -24,6 +24,7 @@ ClockReading SteadyTime::read(const ClockReading& of_day, Nanoseconds uptime_ns)
   const ClockReading now = later_by(of_day, -of_day.jumped_ahead_ns);
   if (now.jumped_ahead_ns != jumped()) follow_step(now);
   last_ = now;
+  lead_.note_own_width(now.tai.latest - now.tai.earliest);
   last_uptime_ns_ = uptime_ns;
   arrival_ns_ = now.tai.latest;
   stepped_at_ns_ = std::min(stepped_at_ns_, now.tai.latest);
@@ -54,11 +55,9 @@ Nanoseconds SteadyTime::date_anew(Dating& dating) const {
   return shift_ns > dating.shift_ns ? shift_ns - std::exchange(dating.shift_ns, shift_ns) : 0;
 }
 
-// A bound that is wide for a while must not hide a lead for good.
-void SteadyTime::compare_with(NodeId node, std::uint64_t start, Nanoseconds stamp_ns) {
+void SteadyTime::compare_with(const PeerStamp& stamp) {
   if (!has_begun()) return;
-  const bool is_calm = last_.state == ClockState::kSync && arrival_ns_ == last_.tai.latest;
-  lead_.measure(node, start, saturating_add(is_calm ? last_.tai.earliest : arrival_ns_, -stamp_ns));
+  lead_.measure(stamp, arrival_ns_);
 }
 
 }  // namespace driftlock::cluster

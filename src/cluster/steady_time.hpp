@@ -7,10 +7,9 @@
 //  - a node reads by the slowest time that its clock has recently shown, or a peer's clock shows;
 //  - a reader waits at most for the time that was left at the writing, counted from the arrival.
 // The first two rules make no wait too short, and the third makes none too long. If no clock was
-// set, none of them changes a deadline by more than a datagram's transit.
+// set, none of them changes a deadline by more than twice a datagram's transit.
 #pragma once
 
-#include <algorithm>
 #include <utility>
 
 #include "src/base/time.hpp"
@@ -74,14 +73,15 @@ class SteadyTime {
   [[nodiscard]] Nanoseconds date_anew(Dating& dating) const;
 
   // A stamp of a running peer has just arrived.
-  void compare_with(NodeId node, std::uint64_t start, Nanoseconds stamp_ns);
+  void compare_with(const PeerStamp& stamp);
+  void note_spread(NodeId node, Nanoseconds spread_ns) { lead_.note_spread(node, spread_ns); }
   void forget(NodeId node) { lead_.forget(node); }
   [[nodiscard]] bool was_compared() const { return lead_.is_known(); }
   // How far the time of day is ahead of the slowest time by which this node reads.
   [[nodiscard]] Nanoseconds ahead() const { return jumped() + slowest_shift(); }
 
  private:
-  [[nodiscard]] Nanoseconds slowest_shift() const { return std::max(-slowest_ns_, lead_.most()); }
+  [[nodiscard]] Nanoseconds slowest_shift() const { return lead_.most(-slowest_ns_); }
   void follow_step(const ClockReading& now);
 
   ClockReading last_;  // steady; the last one that was not lost

@@ -11,6 +11,7 @@ searches = {
   'availability': [77, 154, '--nodes 3 --survive'],
   'safeguards': [18, 72, '--nodes 3 --compare'],
   'wrong_reboots': [15, 300, '--nodes 3 --faults all --wrong-reboots --kept-locks'],
+  'wrong_reboots_of_two': [20, 400, '--nodes 2 --faults all --wrong-reboots'],
   'wrong_reboot_survived': [12, 100, '--nodes 3 --survive --wrong-reboots'],
   'many_moves': [10, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],

@@ -80,10 +80,10 @@ bool Admission::listens(const ClockReading& now) const {
   const Nanoseconds span_ns = options_.ownership_ns + (doubts_clock ? options_.quiet_ns() : 0);
   if (past_.restore_is_waited_out || now.tai.earliest > saturating_add(joining_.read_at(), span_ns))
     return false;
-  return std::ranges::any_of(peers_, [&](const auto& each) {
-    return !view_.told_renewals().has_told(each.first) &&
-           (doubts_clock || each.second.record.earliest_lease_end() < now.tai.earliest);
-  });
+  return doubts_clock || std::ranges::any_of(peers_, [&](const auto& each) {
+           return !view_.told_renewals().has_told(each.first) &&
+                  each.second.record.earliest_lease_end() < now.tai.earliest;
+         });
 }
 
 bool Admission::has_peer_elsewhere() {

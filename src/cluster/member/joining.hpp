@@ -33,7 +33,8 @@ class Joining {
   [[nodiscard]] Nanoseconds disk_horizon() const { return disk_horizon_ns_; }
   // Whether only the time of day tells how long ago the predecessor has served.
   [[nodiscard]] bool follows_another_home() const {
-    return has_predecessor() && found_.identity.home != self_.identity.home;
+    return has_predecessor() && found_.identity.known() &&
+           found_.identity.home != self_.identity.home;
   }
 
   [[nodiscard]] const std::optional<NodeRecord>& predecessor() const { return found_.record; }

@@ -120,6 +120,7 @@ void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer
     context_.phase = MemberPhase::kMember;
     context_.past.skips_epochs = false;
     view_.told_renewals().clear();
+    context_.time.forget(context_.self.id);  // the predecessor
     context_.notes.joined();
   }
   // A watch may have reported a newer map already.

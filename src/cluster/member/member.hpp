@@ -36,10 +36,8 @@ class Member {
   void step(Nanoseconds lease_end_wanted_tai_ns);
   void answered(const CoordinatorAnswer& answer);
   void received(const PeerMessage& message) { promises_.received(message); }
-  // `latest_ns`: by the clock of that incarnation, when it sent the datagram that has just arrived.
-  void compare_clock(NodeId node, std::uint64_t start, Nanoseconds latest_ns) {
-    context_.time.compare_with(node, start, latest_ns);
-  }
+  // Of a datagram that has arrived before the last call of now().
+  void compare_clock(const PeerStamp& stamp) { context_.time.compare_with(stamp); }
   [[nodiscard]] bool next_request(CoordinatorRequest& request) { return requests_.next(request); }
   [[nodiscard]] bool next_message(PeerMessage& message) { return promises_.next(message); }
   [[nodiscard]] bool next_note(Note& note) { return context_.notes.next(note); }

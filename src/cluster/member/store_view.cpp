@@ -71,12 +71,13 @@ void StoreView::absorb_map(const CoordinatorAnswer& answer, Nanoseconds horizon_
 // A record that appears after the first read was written just now. The first record of a peer comes
 // together with a map that this peer has dated.
 void StoreView::compare_clocks(const CoordinatorAnswer& answer) {
-  if (revisions_.nodes == 0) return;
   for (const KeyValue& pair : answer.read) {
     if (!pair.key.starts_with(keys_.nodes()) || pair.mod_revision <= revisions_.nodes) continue;
     const Result<NodeRecord> record = decode_node_record(pair.value);
-    if (record.ok() && record->id != self_.id && record->written_ns != 0)
-      context_.time.compare_with(record->id, record->start, record->written_ns);
+    if (!record.ok() || record->start == self_.start || record->written_ns == 0) continue;
+    context_.time.note_spread(record->id, record->spread_ns);
+    if (revisions_.nodes != 0)
+      context_.time.compare_with({record->id, record->start, record->written_ns});
   }
 }
 

@@ -184,10 +184,13 @@ class ClusterWorld {
     std::size_t from;
     std::size_t to;
     PeerMessage message;
-    std::uint64_t start;
-    Nanoseconds latest_ns;
+    PeerStamp stamp;
   };
 
+  [[nodiscard]] PeerStamp stamp_of(const Node& node) const {
+    const Interval time = reading(node).tai;
+    return {node.record.id, node.start, time.earliest, time.latest - time.earliest};
+  }
   bool chance(double probability) {
     return std::uniform_real_distribution<double>(0, 1)(random_) < probability;
   }
@@ -274,11 +277,10 @@ class ClusterWorld {
       } else if (node.reaches_peers && nodes_[each.from].reaches_peers &&
                  each.message.to == node.record.id) {
         static_cast<void>(node.member->now());
-        node.member->compare_clock(each.message.from, each.start, each.latest_ns);
+        node.member->compare_clock(each.stamp);
         node.member->received(each.message);
         if (const auto news = node.member->promises().news_for(each.message))
-          waiting.push_back(
-              {now_ns, each.to, each.from, *news, node.start, reading(node).tai.latest});
+          waiting.push_back({now_ns, each.to, each.from, *news, stamp_of(node)});
       }
     }
     messages_ = std::move(waiting);
@@ -306,8 +308,8 @@ class ClusterWorld {
         message.vouched = {};
         message.renewed_at_ns = 0;
       }
-      messages_.push_back({now_ns + some(kMillisecond), index, address->ipv4, message, node.start,
-                           reading(node).tai.latest});
+      messages_.push_back(
+          {now_ns + some(kMillisecond), index, address->ipv4, message, stamp_of(node)});
     }
     MoveOrder order;
     // As HolderSender has it: not before the last one serves what it took over, or is given up.

@@ -103,7 +103,7 @@ TEST(SteadyTime, ALeadOverAPeerIsMeasured) {
     Dating dating = reader.time.date(record.written_ns);
     const Nanoseconds stamp_ns = writer.read(4, 0);
     const Nanoseconds now_ns = reader.read_off(4, off_s);
-    reader.time.compare_with(1, 7, stamp_ns);
+    reader.time.compare_with({1, 7, stamp_ns});
     EXPECT_EQ(reader.time.date_anew(dating), std::max<std::int64_t>(off_s, 0) * kSecond);
     const Nanoseconds left_ns = record.lease_end_tai_ns + dating.shift_ns - now_ns;
     EXPECT_GE(left_ns, 16 * kSecond);
@@ -114,14 +114,30 @@ TEST(SteadyTime, ALeadOverAPeerIsMeasured) {
 TEST(SteadyTime, OneLateStampLeavesNoLead) {
   Machine node;
   const Nanoseconds now_ns = node.read(100, 0);
-  node.time.compare_with(1, 7, now_ns - 30 * kSecond);
+  node.time.compare_with({1, 7, now_ns - 30 * kSecond});
   EXPECT_EQ(node.time.ahead(), 30 * kSecond);
-  node.time.compare_with(1, 7, now_ns);
-  node.time.compare_with(1, 7, now_ns - 30 * kSecond);
+  node.time.compare_with({1, 7, now_ns});
+  node.time.compare_with({1, 7, now_ns - 30 * kSecond});
   EXPECT_EQ(node.time.ahead(), 0);
-  node.time.compare_with(1, 8, now_ns - 60 * kSecond);
+  node.time.compare_with({1, 8, now_ns - 60 * kSecond});
   EXPECT_EQ(node.time.ahead(), 60 * kSecond)
       << "the peer's next incarnation may have another clock";
+}
+
+TEST(SteadyTime, APeersBoundThatCoversBothClocksHidesNoLead) {
+  Machine node;
+  const Nanoseconds peer_ns = node.read(100, 0) - kSecond;
+  node.time.compare_with({1, 7, peer_ns, 0});
+  node.time.compare_with({1, 7, peer_ns, 2 * kSecond});
+  EXPECT_EQ(node.time.ahead(), kSecond);
+}
+
+TEST(SteadyTime, AStepDuringARebootIsLearnedFromAPeer) {
+  Machine node;
+  const Nanoseconds now_ns = node.read(100, 0);
+  node.time.note_spread(1, 600 * kSecond);
+  node.time.compare_with({1, 7, now_ns});
+  EXPECT_EQ(node.time.ahead(), 600 * kSecond);
 }
 
 }  // namespace steady_time_test
