@@ -51,7 +51,9 @@ Nanoseconds SteadyTime::shift_in(Nanoseconds written_ns, Nanoseconds arrival_ns)
 }
 
 Nanoseconds SteadyTime::date_anew(Dating& dating) const {
-  const Nanoseconds shift_ns = shift_in(dating.written_ns, dating.arrival_ns);
+  const bool is_blind = is_distrusted_ && !was_compared() && dating.written_ns > 0;
+  const Nanoseconds shift_ns = is_blind ? saturating_add(dating.arrival_ns, -dating.written_ns)
+                                        : shift_in(dating.written_ns, dating.arrival_ns);
   return shift_ns > dating.shift_ns ? shift_ns - std::exchange(dating.shift_ns, shift_ns) : 0;
 }
 

@@ -69,6 +69,9 @@ class SteadyTime {
   [[nodiscard]] Dating date(Nanoseconds written_ns) const {
     return {written_ns, arrival_ns_, shift_in(written_ns, arrival_ns_)};
   }
+  // Without this call, a clock that was never compared counts as right in date_anew().
+  void distrust() { is_distrusted_ = true; }
+  [[nodiscard]] bool is_distrusted() const { return is_distrusted_; }
   // By how much the deadlines are later than they were dated, now that more is known of the clocks.
   [[nodiscard]] Nanoseconds date_anew(Dating& dating) const;
 
@@ -92,6 +95,7 @@ class SteadyTime {
   Nanoseconds stepped_at_ns_ = kNever;
   Nanoseconds error_ns_ = 0;
   ClockLead lead_;
+  bool is_distrusted_ = false;
 };
 
 }  // namespace driftlock::cluster

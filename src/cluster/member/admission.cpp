@@ -72,15 +72,18 @@ bool Admission::misses_a_renewal() const {
   });
 }
 
+bool Admission::doubts_clock() const {
+  return joining_.follows_another_home() && !context_.time.was_compared();
+}
+
 // A peer that does not renew its record may live in a state that the coordinator has forgotten. Its
 // news tell which map, epochs and renewal it knows. Or its record only looks old, because this
 // clock is ahead: then its news or its next renewal show by how much.
 bool Admission::listens(const ClockReading& now) const {
-  const bool doubts_clock = joining_.follows_another_home() && !context_.time.was_compared();
-  const Nanoseconds span_ns = options_.ownership_ns + (doubts_clock ? options_.quiet_ns() : 0);
+  const Nanoseconds span_ns = options_.ownership_ns + (doubts_clock() ? options_.quiet_ns() : 0);
   if (past_.restore_is_waited_out || now.tai.earliest > saturating_add(joining_.read_at(), span_ns))
     return false;
-  return doubts_clock || std::ranges::any_of(peers_, [&](const auto& each) {
+  return doubts_clock() || std::ranges::any_of(peers_, [&](const auto& each) {
            return !view_.told_renewals().has_told(each.first) &&
                   each.second.record.earliest_lease_end() < now.tai.earliest;
          });
@@ -118,6 +121,12 @@ void Admission::begin_join(const ClockReading& now) {
     if (now.tai.earliest > saturating_add(requests_.answered_at(), options_.renew_ns))
       look_for_peers(now);
     return;
+  }
+  // No peer has confirmed the time of day, so the next step counts all deadlines from their
+  // arrival.
+  if (doubts_clock() && !quorum_.voters().empty() && !context_.time.is_distrusted()) {
+    context_.time.distrust();
+    return context_.wake(now.tai.middle());
   }
   if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
   given.raise({0, *vouched_ns});

@@ -30,6 +30,7 @@ class Admission {
  private:
   void date_past(const ClockReading& now);
   [[nodiscard]] bool misses_a_renewal() const;
+  [[nodiscard]] bool doubts_clock() const;
   [[nodiscard]] bool listens(const ClockReading& now) const;
   [[nodiscard]] bool has_peer_elsewhere();
   void begin_join(const ClockReading& now);

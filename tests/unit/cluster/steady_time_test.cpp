@@ -140,5 +140,13 @@ TEST(SteadyTime, AStepDuringARebootIsLearnedFromAPeer) {
   EXPECT_EQ(node.time.ahead(), 600 * kSecond);
 }
 
+TEST(SteadyTime, WithoutAPeerADistrustedClockCountsFromTheArrival) {
+  Machine node;
+  Dating dating = node.time.date(node.read(100, 0) - 60 * kSecond);
+  EXPECT_EQ(node.time.date_anew(dating), 0);
+  node.time.distrust();
+  EXPECT_EQ(node.time.date_anew(dating), 60 * kSecond);
+}
+
 }  // namespace steady_time_test
 }  // namespace driftlock::cluster
