@@ -86,8 +86,8 @@ const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) c
   const Nanoseconds end_ns = copy->second.record_end_ns;
   const bool is_whole = peer->second.mod_revision != 0 && record.start == copy->second.start &&
                         record.renewal() <= end_ns;
-  const Nanoseconds since_ns =
-      record.spread_ns == 0 ? saturating_add(end_ns, record.shift_ns) : copy->second.renewed_at_ns;
+  Nanoseconds since_ns = saturating_add(saturating_add(end_ns, record.shift_ns), -record.spread_ns);
+  if (record.spread_ns != 0) since_ns = std::max(since_ns, copy->second.renewed_at_ns);
   const bool is_recent = now.tai.earliest <= saturating_add(since_ns, record.grace_ns * 5 / 6);
   return is_whole && is_recent ? &copy->second : nullptr;
 }
