@@ -228,6 +228,9 @@ void DpdkDevice::open_filters(const DpdkPortOptions& options, std::uint64_t rece
     remarks_.push_back(options.device + " does not let VLAN " + std::to_string(options.vlan) +
                        " in; a virtual function needs its physical function's consent");
   }
+  // An LACP bond filters by itself. It takes ARP's broadcasts for multicasts, and ignores the list.
+  if (traits_.is_bond && rte_eth_allmulticast_enable(traits_.port_id) != 0)
+    remarks_.push_back(options.device + " lets no multicasts in, so it may not answer ARP");
   if (options.ipv6 == kNoIpv6) return;
   auto groups = std::bit_cast<std::array<rte_ether_addr, 2>>(frame::multicast_macs(options.ipv6));
   if (rte_eth_dev_set_mc_addr_list(traits_.port_id, groups.data(), groups.size()) != 0) {

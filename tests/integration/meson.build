@@ -13,9 +13,10 @@ foreach kind : ['socket', 'af_packet', 'af_xdp']
     suite: 'integration', timeout: 180)
 endforeach
 
-test('idle_bond', executable('idle_bond', 'programs/idle_bond.cpp', override_options: wiring,
-    dependencies: [hw_rings_dep, dpdk_dep]),
-  suite: 'integration', timeout: 120)
+idle_bond = executable('idle_bond', 'programs/idle_bond.cpp', override_options: wiring,
+  dependencies: [hw_rings_dep, dpdk_dep])
+test('idle_bond', idle_bond, suite: 'integration', timeout: 120)
+test('bond_answers_arp', idle_bond, args: 'arp', suite: 'integration', timeout: 120)
 
 lock_storm = executable('lock_storm', 'programs/lock_storm.cpp', dependencies: [check_dep, hw_client_dep, client_dep, threads_dep])
 foreach name, plan : {'socket': ['variants', 'socket', '20000'], 'af_xdp': ['variants', 'af_xdp', '20000'],
