@@ -11,11 +11,17 @@
 
 namespace driftlock {
 
+// Negative if the kernel does not know the device's node.
+[[nodiscard]] inline int numa_node_of(const std::string& device_path) {
+  int node = -1;
+  std::ifstream(device_path + "/numa_node") >> node;
+  return node;
+}
+
 // The processors on the NUMA node of a device. Empty if the kernel does not know its node.
 [[nodiscard]] inline std::vector<int> cpus_near(const std::string& device_path,
                                                 const std::string& root = "") {
-  int node = -1;
-  std::ifstream(root + device_path + "/numa_node") >> node;
+  const int node = numa_node_of(root + device_path);
   const std::string cpu = root + "/sys/devices/system/node/node" + std::to_string(node) + "/cpu";
   std::vector<int> cpus;
   std::error_code ignored;

@@ -31,11 +31,18 @@ Finding check_isolation(int cpu) {
            "update-grub   # then reboot"}};
 }
 
-// The last processors, on the NIC's NUMA node if that is known.
+// The lcores take processors in a row: the last such row on the NIC's NUMA node, if that is known.
+// Returns -1 if the node has no such row, as where the sockets' processors alternate.
+std::int64_t best_cpu(std::int64_t lcores, const std::vector<int>& near) {
+  if (near.empty()) return std::max<std::int64_t>(0, sysconf(_SC_NPROCESSORS_ONLN) - lcores);
+  for (std::int64_t first = std::ssize(near) - lcores; first >= 0; --first) {
+    if (near[first + lcores - 1] - near[first] == lcores - 1) return near[first];
+  }
+  return -1;
+}
+
 std::string advise_cpu(const Site& site, const std::vector<int>& near) {
-  const std::int64_t last = near.empty() ? sysconf(_SC_NPROCESSORS_ONLN) - 1 : near.back();
-  return "printf '[port]\\ncpu = " +
-         std::to_string(std::max<std::int64_t>(0, last + 1 - site.options.port.lcores)) +
+  return "printf '[port]\\ncpu = " + std::to_string(best_cpu(site.options.port.lcores, near)) +
          "\\n'   # in " + (site.config.empty() ? std::string("driftlockd.toml") : site.config);
 }
 
@@ -60,6 +67,14 @@ Findings check_cpu(const Site& site) {
   const auto cpu = static_cast<int>(site.options.port.cpu);
   const long processors = sysconf(_SC_NPROCESSORS_ONLN);
   const std::vector<int> near = PortDevice(site.options.port).near_cpus();
+  if (cpu < 0 && best_cpu(site.options.port.lcores, near) < 0) {
+    return {{kCpuCheck,
+             Level::kNote,
+             "the lcores stay unbound on the NIC's NUMA node, whose processors are not numbered in "
+             "a row",
+             "",
+             {}}};
+  }
   if (cpu < 0) {
     return {
         {kCpuCheck,

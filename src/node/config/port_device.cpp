@@ -67,10 +67,18 @@ std::vector<std::string> PortDevice::pci_addresses() const {
   return members;
 }
 
-std::vector<int> PortDevice::near_cpus() const {
+std::string PortDevice::sysfs_path() const {
   const std::vector<std::string> addresses = pci_addresses();
-  std::vector<int> cpus = cpus_near(addresses.empty() ? "/sys/class/net/" + interface() + "/device"
-                                                      : pci_path(addresses.front()));
+  return addresses.empty() ? "/sys/class/net/" + interface() + "/device"
+                           : pci_path(addresses.front());
+}
+
+int PortDevice::numa_node() const {
+  return numa_node_of(sysfs_path());
+}
+
+std::vector<int> PortDevice::near_cpus() const {
+  std::vector<int> cpus = cpus_near(sysfs_path());
   if (std::ssize(cpus) < options_.lcores) cpus.clear();
   return cpus;
 }

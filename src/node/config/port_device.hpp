@@ -28,6 +28,8 @@ class PortDevice {
   [[nodiscard]] std::string interface() const;
   // The device's own address, or those of the members of a DPDK bond.
   [[nodiscard]] std::vector<std::string> pci_addresses() const;
+  // The NIC's NUMA node; negative if it is unknown.
+  [[nodiscard]] int numa_node() const;
   // The processors on the NIC's NUMA node. Empty if they are unknown, or too few for the lcores.
   [[nodiscard]] std::vector<int> near_cpus() const;
   // The kernel drives it beside DPDK (mlx4, mlx5).
@@ -41,6 +43,8 @@ class PortDevice {
   [[nodiscard]] std::int64_t memory_mib() const;
 
  private:
+  [[nodiscard]] std::string sysfs_path() const;
+
   Options::Port options_;
   std::string name_;
   std::vector<std::string> arguments_;

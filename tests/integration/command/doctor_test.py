@@ -196,6 +196,36 @@ def check_polling(host):
     host.configure()
 
 
+TWO_SOCKETS = """nodes=/sys/devices/system/node nic=/sys/bus/pci/devices/0000:af:00.0
+    mount -t tmpfs none $nodes; mount -t tmpfs none /sys/bus/pci/devices
+    echo 0-1 >$nodes/has_memory; mkdir $nic; echo 1 >$nic/numa_node
+    pages() {{
+      mkdir -p $nodes/node$1/hugepages/hugepages-2048kB; cd $nodes/node$1/hugepages/hugepages-2048kB
+      echo $2 >nr_hugepages; echo $2 >free_hugepages
+    }}
+    pages 0 {far}; pages 1 {near}
+    for cpu in {cpus}; do mkdir $nodes/node1/cpu$cpu; done; exec "$@" """
+
+
+def check_two_sockets(host):
+    """The NIC is at the second socket. A stand-in for /sys gives that socket's processors and huge pages."""
+    def machine(far=0, near=32, cpus="2 3"):
+        host.before = ["unshare", "--mount", "sh", "-ec", TWO_SOCKETS.format(far=far, near=near, cpus=cpus), "sh"]
+
+    host.configure('[port]\nkind = "dpdk"\ndevice = "0000:af:00.0"\naddress = "10.99.4.9"\nlcores = 2')
+    machine()
+    host.finds("huge_pages", "good", "64 MiB free on the NIC's NUMA node 1")
+    machine(far=16, near=16)
+    mend = host.finds("huge_pages", "warning", "32 MiB free on the NIC's NUMA node 1")["mend"][-1]
+    assert mend == "echo 32 > /sys/devices/system/node/node1/hugepages/hugepages-2048kB/nr_hugepages", mend
+    machine(cpus="4 5 6 12")
+    assert "cpu = 5\\n" in host.finds("cpu", "warning", "is not set")["mend"][0]
+    machine(cpus="1 3 5 7")
+    host.finds("cpu", "note", "not numbered in a row")
+    host.before = []
+    host.configure()
+
+
 class Health(http.server.BaseHTTPRequestHandler):
     healthy = True
 
@@ -245,6 +275,7 @@ def main():
         check_keys(host)
         check_ports(host)
         check_polling(host)
+        check_two_sockets(host)
         check_etcd(program, pathlib.Path(name))
         whole = host.call("doctor", as_json=False)
         assert "errors," in whole.stdout and whole.returncode in (0, 1, 2), whole
