@@ -7,8 +7,6 @@
 #include <sys/stat.h>
 
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <thread>
 
 #include "hw/os/descriptor.hpp"
@@ -26,8 +24,8 @@ using EtcdFlags = std::vector<std::string>;
 
 constexpr std::time_t kCertificateLifeS = std::time_t{3650} * 86'400;
 
-// A member refuses a peer whose source address is not in the peer's certificate, and the kernel may
-// choose any address of the machine.
+// A member that checks source addresses, as an earlier release's does, refuses a peer whose address
+// is not in the peer's certificate. The kernel may choose any address of the machine.
 std::vector<std::string> certified_addresses(const std::string& peer_address) {
   constexpr std::size_t kAddressesMax = 256;
   std::vector<std::string> addresses{peer_address};
@@ -81,7 +79,7 @@ class MemberStart {
 
   // No flags: etcd has enough members without this node. After an Error, try again.
   [[nodiscard]] Result<EtcdFlags> decide() {
-    const bool has_data = access((etcd_.data_directory() + "/member/wal").c_str(), F_OK) == 0;
+    const bool has_data = etcd_.has_data();
     if (unlink(alone_file_.c_str()) == 0 && has_data) return EtcdFlags{"--force-new-cluster"};
     const EtcdFlags resume{"--initial-cluster-state=existing"};
     const Result<EtcdMembers> members = membership_.list(others_);
@@ -97,8 +95,7 @@ class MemberStart {
 
  private:
   [[nodiscard]] Result<EtcdFlags> found(const Error& silence) const {
-    std::ifstream file(etcd_.founders_file());
-    const std::vector<std::string> founders{std::istream_iterator<std::string>(file), {}};
+    const std::vector<std::string> founders = etcd_.founders();
     if (founders.empty()) return silence;
     if (std::ranges::count(founders, etcd_.name() + "=" + etcd_.peer_url()) == 0)
       return Error{etcd_.founders_file() + " does not list this node, and " + silence.message};
@@ -124,7 +121,8 @@ class MemberStart {
                    all.error().message};
     // A majority has just confirmed that any data here belongs to no member.
     std::error_code failed;
-    std::filesystem::remove_all(etcd_.data_directory() + "/member", failed);
+    std::filesystem::remove(etcd_.founders_file(), failed);
+    if (!failed) std::filesystem::remove_all(etcd_.data_directory() + "/member", failed);
     if (failed) return Error{etcd_.data_directory() + ": " + failed.message()};
     return flags_among(all.value());
   }
@@ -163,7 +161,11 @@ Error become_etcd(const OwnEtcd& etcd, EtcdFlags words) {
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
   std::string on_arm = "ETCD_UNSUPPORTED_ARCH=arm64";  // etcd 3.4 starts on arm64 only with this
-  const std::array<char*, 2> environment{on_arm.data(), nullptr};
+  // A machine may get a new source address after its certificate was issued. The check would keep
+  // nobody out, since every node can issue certificates. etcd 3.6 has renamed the flag, and still
+  // takes this name. An unknown variable, unlike an unknown flag, does not stop etcd.
+  std::string any_source = "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
+  const std::array<char*, 3> environment{on_arm.data(), any_source.data(), nullptr};
   execvpe("etcd", arguments.data(), environment.data());
   return errno_error("cannot run etcd, which is in Debian's package etcd-server");
 }

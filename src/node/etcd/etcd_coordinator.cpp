@@ -85,16 +85,6 @@ CoordinatorAnswer decode(const CoordinatorRequest& request, const HttpResponse& 
               : etcd_answer(request, response.status, response.body);
 }
 
-void add_known_members(const OwnEtcd& own, EtcdOptions& etcd) {
-  etcd.endpoints_file = own.endpoints_file();
-  std::ifstream file(etcd.endpoints_file);
-  std::string url = own.client_url();
-  do {
-    if (url.starts_with("https://") && std::ranges::count(etcd.endpoints, url) == 0)
-      etcd.endpoints.push_back(url);
-  } while (file >> url);
-}
-
 }  // namespace
 
 Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
@@ -119,8 +109,13 @@ Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
   if (own.is_used() && options.peer_address.empty())
     return Error{"cluster.etcd_authority_file needs cluster.peer_address, where etcd listens"};
   etcd.tls = own.tls();
-  etcd.is_own = own.is_used();
-  if (etcd.is_own) add_known_members(own, etcd);
+  etcd.is_own = etcd.prefers_grpc = own.is_used();
+  if (etcd.is_own) {
+    Result<std::vector<std::string>> endpoints = own.endpoints(etcd.endpoints);
+    if (!endpoints.ok()) return endpoints.error();
+    etcd.endpoints = std::move(endpoints).value();
+    etcd.endpoints_file = own.endpoints_file();
+  }
   etcd.timeout_ns = options.etcd_timeout_ms * kMillisecond;
   etcd.patience_ns = std::max(options.etcd_timeout_ms, options.grace_ms) * kMillisecond;
   etcd.watch_prefix = "/driftlock/" + options.name + "/";
@@ -177,8 +172,10 @@ void EtcdCoordinator::react(const HttpResponse& response, const std::string& tro
     grpc_ = true;
   } else {
     // Nothing there speaks gRPC: a proxy for the gateway may have been down for a moment.
-    if (response.grpc_status.empty() && !response.unconnected && !says(trouble, {"timed out"}))
-      grpc_ = false;
+    const bool was_answered = options_.prefers_grpc
+                                  ? response.status != 0 && response.failure.empty()
+                                  : !response.unconnected && !says(trouble, {"timed out"});
+    if (response.grpc_status.empty() && was_answered) grpc_ = false;
     endpoint_ = (endpoint_ + 1) % options_.endpoints.size();
   }
 }

@@ -36,7 +36,9 @@ struct EtcdOptions {
   Nanoseconds patience_ns = 500 * kMillisecond;  // until the request is given up
   std::string watch_prefix;                      // empty: nothing is watched
   bool compacts = false;
-  bool is_own = false;         // see OwnEtcd: the endpoints follow etcd's members
+  bool is_own = false;  // see OwnEtcd: the endpoints follow etcd's members
+  // The gateway of the cluster's own etcd would log a warning for each request.
+  bool prefers_grpc = false;
   std::string endpoints_file;  // see OwnEtcd
 };
 [[nodiscard]] Result<EtcdOptions> etcd_options(const Options::Cluster& options);
@@ -107,7 +109,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   std::deque<std::future<cluster::CoordinatorAnswer>> long_pages_;
   std::map<std::uint64_t, Transaction> transactions_;  // without an answer
   std::size_t endpoint_ = 0;
-  bool grpc_ = false;
+  bool grpc_ = options_.prefers_grpc;
   bool answering_ = false;   // the last transaction was answered
   std::uint64_t route_ = 0;  // rises whenever react() changes the route
 

@@ -1,6 +1,10 @@
 #include "src/node/etcd/own_etcd.hpp"
 
+#include <unistd.h>
+
+#include <algorithm>
 #include <fstream>
+#include <iterator>
 #include <sstream>
 
 #include "hw/client/key_file.hpp"
@@ -15,7 +19,42 @@ std::string read_pem(const std::string& path) {
   return content.str();
 }
 
+// "node1=https://HOST:4791" has the client URL "https://HOST:4790".
+std::string client_url_of(const std::string& founder) {
+  const std::size_t url = founder.find('=') + 1;
+  const std::size_t port = std::max(url, founder.rfind(':') + 1);
+  return founder.substr(url, port - url) + std::to_string(std::atoi(founder.c_str() + port) - 1);
+}
+
 }  // namespace
+
+std::vector<std::string> OwnEtcd::founders() const {
+  std::ifstream file(founders_file());
+  return {std::istream_iterator<std::string>(file), {}};
+}
+
+bool OwnEtcd::has_data() const {
+  return access((data_directory() + "/member/wal").c_str(), F_OK) == 0;
+}
+
+Result<std::vector<std::string>> OwnEtcd::endpoints(std::vector<std::string> configured) const {
+  std::vector<std::string> known{client_url()};
+  std::ifstream remembered(endpoints_file());
+  for (std::string url; remembered >> url;) known.push_back(url);
+  for (const std::string& founder : founders()) {
+    if (founder.starts_with(name() + "=") && founder != name() + "=" + peer_url() && !has_data())
+      return Error{founders_file() + " has " + founder + ", but this node is at " + peer_url() +
+                   ": correct the addresses in that file"};
+    known.push_back(client_url_of(founder));
+  }
+  if (known.size() > 1 && std::ranges::find_first_of(configured, known) == configured.end())
+    configured.clear();
+  for (const std::string& url : known) {
+    if (url.starts_with("https://") && std::ranges::count(configured, url) == 0)
+      configured.push_back(url);
+  }
+  return configured;
+}
 
 std::string OwnEtcd::url(std::int64_t port) const {
   const std::string& host = options_.peer_address;

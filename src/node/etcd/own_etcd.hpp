@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "src/base/result.hpp"
 #include "src/node/config/options.hpp"
@@ -32,6 +33,15 @@ class OwnEtcd {
   // member that has forgotten its votes never starts under its former id.
   [[nodiscard]] std::string founders_file() const { return data_directory() + "/founders"; }
   [[nodiscard]] std::string founders_line() const { return name() + "=" + peer_url() + "\n"; }
+  // The entries of that file, each NAME=URL. Empty if there is none.
+  [[nodiscard]] std::vector<std::string> founders() const;
+  [[nodiscard]] bool has_data() const;
+  // The client URLs at which this node may look for its etcd, given cluster.etcd_endpoints.
+  // A restored copy of a service has the original's endpoints, and a certificate that the original
+  // accepts. So a node that knows of members ignores endpoints that include neither one of those
+  // nor this machine.
+  [[nodiscard]] Result<std::vector<std::string>> endpoints(
+      std::vector<std::string> configured) const;
   // The node lists the members' URLs here, since its configuration has only the first members.
   [[nodiscard]] std::string endpoints_file() const {
     return options_.etcd_directory + "/endpoints";
