@@ -7,6 +7,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <thread>
 
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/lock_names.hpp"
@@ -244,6 +245,18 @@ int check_drained_node(const ClusterSettings& settings, const json& question,
                          action + "` at node " + text(question, "node"));
 }
 
+// A node refuses to remove a peer for a few seconds after that peer's death.
+AdminAnswer ask_when_due(const ClusterSettings& settings, const json& question,
+                         const Report& report) {
+  AdminAnswer answer = ask_admin(settings, question);
+  if (answer.reason() == "too_soon") report.note("waiting until the node can be removed safely");
+  while (answer.reason() == "too_soon") {
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    answer = ask_admin(settings, question);
+  }
+  return answer;
+}
+
 int clocks_by_admin(const ClusterSettings& settings, const Report& report) {
   const AdminAnswer answer = ask_admin(settings, {{"command", "clocks"}});
   if (!answer.ok()) return answer.fail(report);
@@ -288,7 +301,7 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
   }
   if (const int code = check_drained_node(settings, *question, report); code != kExitOk)
     return code;
-  const AdminAnswer answer = ask_admin(settings, *question);
+  const AdminAnswer answer = ask_when_due(settings, *question, report);
   if (!answer.ok()) return answer.fail(report);
   const std::string action = settings.words.empty() ? "nodes" : settings.words[0];
   std::string lines;

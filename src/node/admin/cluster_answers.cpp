@@ -79,7 +79,8 @@ json show(const NodeView& view, const json& question) {
   for (const cluster::NodeId id : stopped_voters(report))
     answer["stopped"].push_back(
         {{"node", id}, {"peer_address", address_text(report.voters.at(id))}});
-  answer["settled"] = is_settled(report, now, view.options.cluster.rebalance);
+  answer["settled"] = is_settled(report, now, view.options.cluster.rebalance) &&
+                      has_asked_etcd_members(view.options, report);
   if (answer["settled"]) answer["longest_silence_ns"] = longest_silence(report, now);
   const json own{{"problems", problem_answers(view.for_peers(), judge_health(view))}};
   answer["problems"] =
@@ -137,9 +138,15 @@ json remove(ClusterThread& cluster, std::int64_t id) {
 
 // Each node keeps its own list of voters. The node that is asked decides, and tells the others.
 json remove_everywhere(const NodeView& view, json order, const std::string& asker) {
-  json answer = remove(*view.cluster, order.value("node", std::int64_t{0}));
-  if (is_for_cluster(view.for_peers(), order))
-    remove_etcd_member(view, order.value("node", std::int64_t{0}), answer);
+  const std::int64_t id = order.value("node", std::int64_t{0});
+  if (const Nanoseconds wait_ns = wait_before_removal(view.cluster->report(), view.clock.now(), id);
+      wait_ns > 0 && is_for_cluster(view.for_peers(), order)) {
+    return {{"error", "node " + std::to_string(id) + " has only just fallen silent: repeat in " +
+                          std::to_string(wait_ns / kSecond + 1) + " s"},
+            {"reason", "too_soon"}};
+  }
+  json answer = remove(*view.cluster, id);
+  if (is_for_cluster(view.for_peers(), order)) remove_etcd_member(view, id, answer);
   if (answer.contains("error") || !is_for_cluster(view.for_peers(), order)) return answer;
   order["by"] = asker;
   for (const NodeAnswer& each : ask_peers(view.for_peers(), order)) {

@@ -9,7 +9,6 @@ namespace {
 
 constexpr Nanoseconds kRememberedNs = 60 * kSecond;
 constexpr Nanoseconds kSlowEtcdNs = 500 * kMillisecond;
-constexpr Nanoseconds kOwnershipMaxNs = 60 * kSecond;  // the limit of cluster.ownership_ms
 
 std::string whole_seconds(Nanoseconds duration_ns) {
   return std::to_string(duration_ns / kSecond + 1) + " s";
@@ -81,7 +80,7 @@ Problems present_problems(const ClusterReport& report, const ClockReading& now) 
   if (!report.serving) return why_not_serving(report, now);
   if (!report.trouble.empty()) return problems_without_etcd(report);
   Problems problems;
-  judge_etcd_members(report.etcd_members, problems);
+  judge_etcd_members(report, problems);
   if (!report.awaited.empty()) {
     problems.push_back(
         {"take_over_waits", Weight::kStopsLocks,

@@ -8,6 +8,8 @@
 
 namespace driftlock {
 
+inline constexpr Nanoseconds kOwnershipMaxNs = 60 * kSecond;  // the limit of cluster.ownership_ms
+
 // Adds to the problems of the node itself. The clock is not LOST.
 void judge_cluster(const ClusterReport& report, const ClockReading& now, Problems& problems);
 // Adds the waits that no failover and no lease of up to `term_max_ns` can explain.

@@ -105,12 +105,14 @@ void EtcdMemberWatch::take_list(HttpClient& http, const std::string& endpoint, E
   for (EtcdMember& member : listed) {
     const auto known = std::ranges::find(members_, member.id, &EtcdMember::id);
     member.is_silent = member.client_url.empty() || (known != members_.end() && known->is_silent);
+    member.was_asked = known != members_.end() && known->was_asked;
     if (member.client_url.empty()) continue;
     HttpCall call = version_call(member);
     call.on_end = [this, &http, endpoint, id = member.id](const HttpResponse& response) {
       const auto asked = std::ranges::find(members_, id, &EtcdMember::id);
       if (asked == members_.end()) return;
       asked->is_silent = response.status != 200;
+      asked->was_asked = true;
       // etcd refuses the promotion while the learner is behind.
       if (asked->is_learner && !asked->is_silent)
         start(http, member_call(endpoint, "promote", {{"ID", id}}));

@@ -23,7 +23,9 @@ struct EtcdMember {
   std::string peer_url;
   std::string client_url;  // empty: the member has never started
   bool is_learner = false;
-  bool is_silent = false;  // set only by EtcdMemberWatch
+  // Only EtcdMemberWatch sets these.
+  bool is_silent = false;
+  bool was_asked = false;  // false: the first answer is still awaited
 };
 using EtcdMembers = std::vector<EtcdMember>;
 

@@ -164,6 +164,14 @@ def case_certificates(service: Service) -> None:
     until("the restart has renewed it", lambda: not {"etcd", "etcd_certificate"} & set(machine.problems()))
 
 
+def case_an_idle_member_logs_nothing(service: Service) -> None:
+    [machine] = found(service, 1)
+    logged, renewals = machine.etcd.output, machine.ask("cluster")["renewals"]
+    until("the node has renewed", lambda: machine.ask("cluster")["renewals"] >= renewals + 5)
+    later = machine.etcd.output.removeprefix(logged).splitlines()
+    assert all("too long" in line or "slow" in line for line in later), later  # a busy disk is worth a warning
+
+
 def case_a_slow_member_gets_the_configured_time(service: Service) -> None:
     [machine] = found(service, 1, "--set=cluster.etcd_timeout_ms=20000")
     machine.etcd.send_signal(signal.SIGSTOP)
@@ -242,6 +250,62 @@ def case_everything_is_restored(service: Service) -> None:
         each.start()
     settle(machines)
     assert tokens(machines[1]) == before
+
+
+def case_a_restored_copy_leaves_the_original_alone(service: Service) -> None:
+    [original] = found(service, 1)
+    original.run("driftlock", "key", "add", "billing", "--write", "*")
+    original.run("driftlock", "backup", service.folder / "backup")
+    copy = Machine(service, 11)
+    copy.run("driftlockd", "--restore", service.folder / "backup", "--as-node", 1)
+    moved = rf"s/{original.address}\b/{copy.address}/g"
+    copy.run("sed", "-i", f"/^etcd_endpoints/!{moved}", "/etc/driftlock/driftlockd.toml")
+    assert "correct the addresses in that file" in copy.run("driftlockd", check=False)
+    copy.run("sed", "-i", moved, f"{HOME}/data/founders")
+    copy.start()
+    settle([copy])
+    copy.run("driftlock", "key", "revoke", "billing")
+    copy.node.stop(30)
+    copy.node = copy._unit("driftlockd")
+    settle([copy])
+    assert "REVOKED" in copy.run("driftlock", "key", "list")
+    assert "REVOKED" not in original.run("driftlock", "key", "list")
+    assert set(original.voters()) == {f"https://{original.address}:4791"}
+
+
+def case_all_machines_move_to_another_subnet(service: Service) -> None:
+    machines = found(service)
+    keep_locks(machines[0])
+    before = tokens(machines[0])
+    for each in machines:
+        each.run("ip", "address", "add", f"10.77.0.{each.number}/24", "dev", "eth0")
+    for each in machines:
+        each.node.stop(30)
+        each.etcd.stop(30)
+        each.run("sed", "-i", r"/^etcd_endpoints/!s/10\.78\./10.77./g", "/etc/driftlock/driftlockd.toml")
+        each.address = f"10.77.0.{each.number}"
+        each.start()
+        each.run("driftlock", "cluster", "settled", "--wait", "120s")
+        assert set(each.voters()) == {f"https://{other.address}:4791" for other in machines}
+    for each in machines:
+        each.run("ip", "address", "delete", f"10.78.0.{each.number}/24", "dev", "eth0")
+    settle(machines)
+    assert tokens(machines[0]) == before
+
+
+def case_a_node_is_removed_right_after_its_crash(service: Service) -> None:
+    machines = found(service)
+    client = service.client(",".join(f"{each.address}:4780" for each in machines), key="made/client/client.key")
+    held = [client.lock(f"held{number}", wait=60) for number in range(60)]
+    dead = next(each for each in machines if not each.leads())
+    machines.remove(dead)
+    run(["ip", "link", "set", f"to{dead.number}", "down"])
+    dead.kill()
+    until("its slots are taken over", lambda: any(each["node"] == dead.number and not each["alive"] and not each["slots"]
+                                                  for each in machines[0].ask("cluster")["nodes"]))
+    assert "is being removed" in machines[0].run("driftlock", "cluster", "remove", dead.number)
+    settle(machines)
+    assert all(each.still_held() for each in held)
 
 
 def case_six_nodes_in_place_beside_another_etcd(service: Service) -> None:
