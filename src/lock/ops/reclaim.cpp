@@ -43,6 +43,7 @@ Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uin
                                    std::uint64_t held_as, const ClockReading& now) const {
   const LockKey name = lock_named_by(request);
   const SlotDuty& duty = authority_.ownership.duty_of(name);
+  if (ledger_.kept.is_forced(request.token)) return Status::kNotHeld;
   if (std::uint64_t{request.token} >> kTokenCounterBits >= duty.epoch) return Status::kDenied;
   if (now.state == ClockState::kLost) return Status::kClockLost;
   const bool released = !authority_.ownership.may_be_reclaimed(now, print_of(name)) &&
@@ -68,6 +69,7 @@ bool LockOperations::is_superseded(std::uint32_t session, std::uint32_t by_sessi
 Status LockOperations::may_resume(std::uint32_t session, const wire::ReclaimRequest& request,
                                   std::uint64_t key_hash, const ClockReading& now) {
   constexpr Nanoseconds kRetryNs = 100 * kMillisecond;
+  if (ledger_.kept.is_forced(request.token)) return Status::kNotHeld;
   if (now.state == ClockState::kLost) return Status::kClockLost;
   const LockKey name = lock_named_by(request);
   const std::uint64_t token = request.token;
@@ -139,8 +141,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const std::uint64_t client_id = ledger_.sessions.at(session_index).client_id;
   const std::uint16_t proven = proven_permits(request, permits, client_id, key_hash);
   const std::uint64_t held_as = is_held(key_hash, name, token) ? token : transfers_.newest(token);
-  slot.status = proven == 0                     ? Status::kDenied
-                : ledger_.kept.is_forced(token) ? Status::kNotHeld
+  slot.status = proven == 0 ? Status::kDenied
                 : ledger_.resumes.may_resume(session_index)
                     ? may_resume(session_index, request, key_hash, now)
                     : may_reclaim(request, key_hash, held_as, now);

@@ -121,7 +121,8 @@ class Reading(Case):
                 self.assertEqual(verdict(f"Time,Offset,{name}", "--unit", "ns"), right)
                 self.assertEqual(verdict(f"Time,Offset_ns,{name}"), right)
         rows = [f"{k},{x},9000000" for k, x in enumerate(VALUES)]
-        self.assertIn("(Path_Delay) left out", json.dumps(self.report(["t,Offset,Path_Delay", *rows], "--scale", "1e-9")))
+        scaled = self.report(["t,Offset,Path_Delay", *rows], "--scale", "1e-9")
+        self.assertIn("(Path_Delay) left out", json.dumps(scaled))
 
     def test_encodings(self) -> None:
         text = "\r\n".join(lines_of("German sheet"))
