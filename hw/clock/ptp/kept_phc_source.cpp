@@ -70,7 +70,9 @@ Status KeptPhcSource::place(ClockSample& sample) {
   if (options_.timescale == PhcTimescale::kTai) return done();
   const bool is_utc = options_.timescale == PhcTimescale::kUtc || nature_.utc;
   const Result<Nanoseconds> to_tai_ns =
-      is_utc ? options_.tai_offset_ns : timescale_.find(sample, witness_, announced_scale());
+      is_utc ? options_.tai_offset_ns
+             : timescale_.find(sample, witness_, announced_scale(),
+                               ptp4l_->state().utc_offset_s * kSecond);
   if (!to_tai_ns.ok()) return Error{options_.device + " " + to_tai_ns.error().message};
   sample.tai_ns = saturating_add(sample.tai_ns, to_tai_ns.value());
   return done();

@@ -21,13 +21,20 @@ Nanoseconds TimescaleFinder::difference(const ClockSample& phc, const ClockSampl
 
 Result<Nanoseconds> TimescaleFinder::find(const ClockSample& phc,
                                           const std::optional<ClockSample>& kernel,
-                                          AnnouncedScale announced) {
+                                          AnnouncedScale announced,
+                                          Nanoseconds announced_offset_ns) {
   if (last_ && std::abs(difference(phc, *last_)) > tai_offset_ns_ / 2) has_jumped_ = true;
   last_ = phc;
-  const bool says_tai = announced >= AnnouncedScale::kTai;
+  // TAI - UTC has only ever grown. A grandmaster that vouches for less has a true TAI and an old
+  // offset, or has made its time from UTC and that offset.
+  const Nanoseconds lacks_ns =
+      announced == AnnouncedScale::kKnownTai ? tai_offset_ns_ - announced_offset_ns : 0;
+  const bool says_tai = announced >= AnnouncedScale::kTai && lacks_ns <= 0;
   std::optional<Nanoseconds> found_ns;
   if (kernel) found_ns = find_timescale(difference(phc, *kernel), tai_offset_ns_);
-  if (announced == AnnouncedScale::kKnownTai) found_ns = 0;
+  if (kernel && lacks_ns > 0 && std::abs(difference(phc, *kernel) + lacks_ns) < kSecond / 2)
+    found_ns = lacks_ns;
+  if (announced == AnnouncedScale::kKnownTai && says_tai) found_ns = 0;
   if (found_ns && (!to_tai_ns_ || has_jumped_ || (says_tai && found_ns == 0))) {
     to_tai_ns_ = found_ns;
     has_jumped_ = false;
@@ -39,6 +46,12 @@ Result<Nanoseconds> TimescaleFinder::find(const ClockSample& phc,
                  " s from the kernel's clock, and so shows neither TAI nor UTC: is it set?"};
   }
   if (announced == AnnouncedScale::kNothing) return Nanoseconds{0};
+  if (lacks_ns > 0) {
+    return Error{"follows a grandmaster that announces " +
+                 std::to_string(announced_offset_ns / kSecond) +
+                 " s for TAI - UTC, which is less than clock.tai_offset_s: correct the "
+                 "grandmaster's utc_offset, or set clock.phc_timescale"};
+  }
   return Error{
       "follows a grandmaster that does not say that its time is TAI, and the kernel's clock is not "
       "synchronized, to compare it with: set clock.phc_timescale"};

@@ -31,9 +31,10 @@ class TimescaleFinder {
       : tai_offset_ns_(tai_offset_ns), ns_per_tick_(ns_per_tick) {}
 
   // What to add to `phc` to get TAI. `kernel`: none if nothing keeps the kernel's clock.
+  // `announced_offset_ns`: the grandmaster's TAI - UTC; it counts only with kKnownTai.
   [[nodiscard]] Result<Nanoseconds> find(const ClockSample& phc,
                                          const std::optional<ClockSample>& kernel,
-                                         AnnouncedScale announced);
+                                         AnnouncedScale announced, Nanoseconds announced_offset_ns);
 
  private:
   [[nodiscard]] Nanoseconds difference(const ClockSample& phc, const ClockSample& other) const;

@@ -73,7 +73,7 @@ class NicClock final : public ClockSource {
     if (!sample) return Error{"ptp is silent"};
     sample->tai_ns += rack_.phc_less_tai_ns;
     const Result<Nanoseconds> to_tai_ns =
-        finder_.find(*sample, rack_.read(rack_.ntp), rack_.announced);
+        finder_.find(*sample, rack_.read(rack_.ntp), rack_.announced, kLeapNs);
     if (!to_tai_ns.ok()) return to_tai_ns.error();
     sample->tai_ns += to_tai_ns.value();
     return *sample;
@@ -229,6 +229,21 @@ TEST(SourceIncidents, AStepThatOneSourceMakesFirstIsCounted) {
   }
   EXPECT_EQ(model.counts().steps, 1U);
   EXPECT_NEAR(static_cast<double>(model.snapshot().jumped_ahead_ns), 1e8, 5e6);
+}
+
+TEST(SourceIncidents, AGrandmasterThatVouchesForTooLowAnOffsetIsChecked) {
+  constexpr Nanoseconds kTaiNs = 1'000 * kSecond;
+  const auto to_tai = [](Nanoseconds phc_ns, Nanoseconds offset_ns, bool has_kernel) {
+    std::optional<ClockSample> kernel;
+    if (has_kernel) kernel = ClockSample{.tai_ns = kTaiNs};
+    return TimescaleFinder(kLeapNs, 1.0)
+        .find({.tai_ns = phc_ns}, kernel, AnnouncedScale::kKnownTai, offset_ns);
+  };
+  EXPECT_EQ(to_tai(kTaiNs - kLeapNs, 0, true).value(), kLeapNs);
+  EXPECT_EQ(to_tai(kTaiNs - 2 * kSecond, 35 * kSecond, true).value(), 2 * kSecond);
+  EXPECT_EQ(to_tai(kTaiNs, 35 * kSecond, true).value(), 0);
+  EXPECT_EQ(to_tai(kTaiNs, 38 * kSecond, false).value(), 0);
+  EXPECT_NE(to_tai(kTaiNs, 0, false).error().message.find("announces 0 s"), std::string::npos);
 }
 
 std::uint64_t number_in(const char* variable, std::uint64_t otherwise) {
