@@ -17,6 +17,7 @@ namespace driftlock {
 
 // A fencing token is an epoch followed by a counter of this many bits.
 inline constexpr int kTokenCounterBits = 40;
+inline constexpr int kDoubleBits = 53;  // jq, awk and JavaScript read a token as a double
 
 // A key that other nodes, or this one before a rotation, may have signed tickets with.
 struct FormerTicketKey {

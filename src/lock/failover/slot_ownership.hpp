@@ -7,6 +7,7 @@
 #pragma once
 
 #include <atomic>
+#include <bit>
 #include <bitset>
 #include <cstdint>
 #include <span>
@@ -165,11 +166,15 @@ class SlotOwnership {
   }
 
   // The next fencing token for a lock. Its low half is never kNil: see Holds::held_under().
+  // A double holds every token exactly: above 2^53, the counter leaves out the values between.
   [[nodiscard]] std::uint64_t new_token(std::uint32_t lock) {
+    const std::uint32_t epoch = duty_of_lock(lock).epoch;
+    if (const std::uint32_t beyond = epoch >> (kDoubleBits - kTokenCounterBits); beyond != 0)
+      next_token_ = ((next_token_ - 1) | (std::bit_ceil(beyond + 1) - 1)) + 1;
     if (static_cast<std::uint32_t>(next_token_) == kNil) ++next_token_;
     // The node restarts with a new epoch long before tokens run out (Node::has_tokens()).
     DRIFTLOCK_ASSERT(next_token_ >> kTokenCounterBits == 0);
-    return (std::uint64_t{duty_of_lock(lock).epoch} << kTokenCounterBits) + next_token_++;
+    return (std::uint64_t{epoch} << kTokenCounterBits) + next_token_++;
   }
   [[nodiscard]] std::uint64_t tokens_given() const { return next_token_; }
 

@@ -52,6 +52,23 @@ TEST_F(ClusterEngine, TokensHaveTheSlotsEpoch) {
   EXPECT_EQ(reply.map_version, 1U);
 }
 
+TEST_F(ClusterEngine, ADoubleHoldsEveryTokenExactly) {
+  Client client = open();
+  std::uint64_t before = 0;
+  for (const std::uint32_t epoch : {8'191U, 8'192U, 16'383U, 16'384U, 29'000U, 0x7FFF00U}) {
+    for (int i = 0; i < 3; ++i) {
+      const std::string key = std::to_string(epoch) + "." + std::to_string(i);
+      duty(key).epoch = epoch;
+      const std::uint64_t token = acquire(client, key).token;
+      EXPECT_EQ(token >> 40, epoch);
+      EXPECT_EQ(static_cast<std::uint64_t>(static_cast<double>(token)), token);
+      EXPECT_GT(token, before);
+      before = token;
+      release(client, key, token);
+    }
+  }
+}
+
 // The client has no session here yet, and may have only one: that must be the one that it opens.
 TEST_F(ClusterEngine, WhatIsTakenInIsNoSessionOfItsClients) {
   EngineOptions options = small_options();
