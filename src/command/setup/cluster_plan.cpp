@@ -165,9 +165,17 @@ std::string install_script(const ClusterWish& wish, const PlannedNode& node, boo
       "install --backup=numbered -m 600 -o driftlock -g driftlock -t /var/lib/driftlock state/*\n";
   // By default only root may read a PHC.
   constexpr const char* kPhcAccess = "driftlock setup --apply --only phc\n";
-  constexpr const char* kEtcdFiles = R"sh(command -v etcd >/dev/null ||
+  constexpr const char* kNeedsEtcd = R"sh(command -v etcd >/dev/null ||
   { echo "$0: this machine has no etcd: install the package etcd-server" >&2; exit 1; }
-put -m 600 -o driftlock -g driftlock etcd-authority.pem
+install -m 600 -t "$trial" etcd-authority.pem
+set_authority="--set=cluster.etcd_authority_file=$trial/etcd-authority.pem"
+)sh";
+  constexpr const char* kCheck = R"sh(install -m 600 -t "$trial" keys.toml cluster.key
+driftlockd --check-config driftlockd.toml --set="auth.keys_file=$trial/keys.toml" \
+  --set="cluster.key_file=$trial/cluster.key" ${set_authority:+"$set_authority"} >/dev/null ||
+  { echo "$0: nothing was installed" >&2; exit 1; }
+)sh";
+  constexpr const char* kEtcdFiles = R"sh(put -m 600 -o driftlock -g driftlock etcd-authority.pem
 install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock-etcd /var/lib/driftlock-etcd/data
 [ ! -d etcd ] || install -m 644 -t /var/lib/driftlock-etcd/data etcd/data/founders
 )sh";
@@ -179,7 +187,10 @@ install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock-etcd /var/lib/dri
 set -eu
 cd "$(dirname "$0")"
 put() { install --compare --backup=numbered -t /etc/driftlock "$@"; }
-)sh" + std::string(wish.runs_etcd ? kEtcdFiles : "") +
+trial=$(mktemp -d)
+trap 'rm -r "$trial"' EXIT
+)sh" + std::string(wish.runs_etcd ? kNeedsEtcd : "") +
+         kCheck + (wish.runs_etcd ? kEtcdFiles : "") +
          "put -m 600 -o driftlock -g driftlock keys.toml cluster.key\n" +
          (is_added ? kStateFiles : kClientFiles) + "put -m 644 driftlockd.toml" +
          std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
