@@ -87,6 +87,7 @@ Status Node::open_cluster() {
        .voters = former_peers_.voters(),
        .steps = life_->steps_before(),
        .horizon_written_ns = life_->written_before_boot(),
+       .founding_epoch = life_->founding_epoch(),
        .keys = cluster_keys_,
        .kept_alone = kept_before_.records,
        .lcores = lcores_,

@@ -96,6 +96,7 @@ Unheard Joining::inherited(bool has_map, const ClockReading& now) const {
     given.raise(
         {0, saturating_add(found_.record->horizon_tai_ns, on_disk ? 0 : found_.record->grace_ns)});
   }
+  if (!has_map) given.raise({self_.founding_epoch, kLongAgo});
   if (!has_map && past_is_unknown()) {
     const Nanoseconds from_ns = std::min(found_.read_at_ns, now.tai.latest);
     given.raise({self_.unknown_epoch, saturating_add(from_ns, self_.unknown_leases_ns)});

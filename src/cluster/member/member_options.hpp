@@ -51,6 +51,9 @@ struct Incarnation {
   RecentSteps steps{};
   // After a reboot: when the horizon was written, which may be any time ago. Otherwise 0.
   Nanoseconds horizon_written_ns = 0;
+  // The epoch to begin above if this node founds the cluster. A new machine cannot tell a new
+  // service from a rebuilt one.
+  std::uint32_t founding_epoch = 0;
 };
 
 }  // namespace driftlock::cluster

@@ -31,6 +31,7 @@ namespace {
 
 constexpr std::size_t kRecordBytes = 4096;   // always as long: see replace_file()
 constexpr const char* kNewService = "/new";  // an operator's word, good once
+constexpr Nanoseconds kTaiOffsetNs = 37 * kSecond;
 constexpr const char* kCopied = "the state directory was copied or restored";
 
 // With the second one that replace_file() has beside it.
@@ -160,6 +161,9 @@ void Life::judge_past() {
   doubted_until_joined_ =
       past_.in_cluster && (!why_unknown_.empty() || (last_epoch_ == 0 && !past_.new_service));
   if (past_.in_cluster) floor_.epoch = token_floor(unix_ns()).epoch;
+  // The package puts the file `new` on every machine, also on one that replaces a lost one.
+  if (last_epoch_ == 0 && !past_.new_service) founding_epoch_ = floor_.epoch;
+  if (unconfirmed_ && !written_before_.this_boot) allow_for_rollback();
   if (why_unknown_.empty()) return;
   floor_ = token_floor(unix_ns());
   if (outdated) last_epoch_ = std::max(last_epoch_, trace->epoch);
@@ -169,10 +173,20 @@ void Life::judge_past() {
       std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -up_ns()) : 0));
 }
 
+// After a boot, the disk may be a snapshot, and the time since its last record may have been used.
+// The limit keeps a clock that is years ahead from using up the epochs.
+void Life::allow_for_rollback() {
+  constexpr Nanoseconds kUnaccountedMaxNs = Nanoseconds{90} * 86'400 * kSecond;
+  if (written_before_.tai_ns == kLongAgo) return;
+  const Nanoseconds gap_ns = saturating_add(unix_ns() + kTaiOffsetNs, -written_before_.tai_ns);
+  const TokenFloor used = tokens_within(std::min(gap_ns, kUnaccountedMaxNs));
+  last_epoch_ += used.epoch;
+  floor_.first_token = used.first_token;
+}
+
 // The node's clock has not been read yet. Any time will do that is tied to the machine's uptime:
 // clock_set_ahead() makes up the difference.
 void Life::wait_for_unknown_leases(Nanoseconds wait_ns) {
-  constexpr Nanoseconds kTaiOffsetNs = 37 * kSecond;
   const Written& then = written_before_;
   const Nanoseconds now_ns = then.this_boot && then.tai_ns != kLongAgo
                                  ? then.tai_ns + (up_ns() - then.up_ns)

@@ -49,6 +49,8 @@ class Life {
   // leases_before() allow for that.
   [[nodiscard]] const std::string& why_past_unknown() const { return why_unknown_; }
   [[nodiscard]] const TokenFloor& floor() const { return floor_; }
+  // A cluster that this node founds begins above it.
+  [[nodiscard]] std::uint32_t founding_epoch() const { return founding_epoch_; }
   // The directory was trusted, though nothing outside it confirms that it is the newest.
   [[nodiscard]] bool past_unconfirmed() const { return unconfirmed_; }
   // A client knows this later epoch, so the next start must not trust the directory. See
@@ -118,6 +120,7 @@ class Life {
   [[nodiscard]] Status write(const LeaseHorizon& horizon, const Written& written, bool ended);
   [[nodiscard]] Status read();
   void judge_past();
+  void allow_for_rollback();
   void wait_for_unknown_leases(Nanoseconds wait_ns);
   [[nodiscard]] std::string boot() const { return place_.substr(0, place_.find(':')); }
   [[nodiscard]] Status find_home(const std::string& place, std::uint64_t home);
@@ -148,6 +151,7 @@ class Life {
   std::atomic<bool> doubted_{false};
   bool doubted_until_joined_ = false;
   TokenFloor floor_;
+  std::uint32_t founding_epoch_ = 0;
   Secrets secrets_;
   LeaseHorizon horizon_before_;
   Written written_before_;

@@ -13,7 +13,11 @@ namespace driftlock {
 
 TokenFloor token_floor(Nanoseconds unix_ns) {
   constexpr Nanoseconds kOriginNs = 1'767'225'600 * kSecond;  // 2026-01-01
-  const auto since_ns = static_cast<std::uint64_t>(std::max<Nanoseconds>(unix_ns - kOriginNs, 0));
+  return tokens_within(unix_ns - kOriginNs);
+}
+
+TokenFloor tokens_within(Nanoseconds span_ns) {
+  const auto since_ns = static_cast<std::uint64_t>(std::max<Nanoseconds>(span_ns, 0));
   return {static_cast<std::uint32_t>(since_ns >> kTokenCounterBits),
           since_ns % (std::uint64_t{1} << kTokenCounterBits) / 2 + 1};
 }

@@ -25,6 +25,8 @@ struct TokenFloor {
   std::uint64_t first_token = 1;
 };
 [[nodiscard]] TokenFloor token_floor(Nanoseconds unix_ns);
+// The epochs and tokens that a node uses within that time at this rate.
+[[nodiscard]] TokenFloor tokens_within(Nanoseconds span_ns);
 
 // The gist of the last record in the state directory.
 struct PastTrace {

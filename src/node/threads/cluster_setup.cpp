@@ -91,7 +91,7 @@ ClusterThread::ClusterThread(const Parts& parts, EtcdOptions etcd)
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
              parts.unknown_epoch, parts.unknown_leases_ns, parts.voters, parts.steps,
-             parts.horizon_written_ns},
+             parts.horizon_written_ns, parts.founding_epoch},
             engines_of(parts.lcores), *this) {}
 
 }  // namespace driftlock

@@ -78,6 +78,7 @@ class ClusterThread final : private cluster::ClusterHost {
     cluster::Voters voters;
     cluster::RecentSteps steps;
     Nanoseconds horizon_written_ns = 0;
+    std::uint32_t founding_epoch = 0;
     std::vector<ClusterKeys> keys;        // not empty
     std::vector<std::string> kept_alone;  // see cluster::ClusterNodeOptions
     const Lcores& lcores;

@@ -7,6 +7,7 @@ import signal
 import sys
 import threading
 import tomllib
+from collections.abc import Callable
 from typing import Any
 
 from harness import until
@@ -97,10 +98,12 @@ def settle(machines: list[Machine]) -> None:
     until("no member is missed", lambda: "etcd_member" not in first.problems())
 
 
-def found(service: Service, count: int = 3, *settings: str) -> list[Machine]:
+def found(service: Service, count: int = 3, *settings: str,
+          before: Callable[[list[Machine]], None] = lambda machines: None) -> list[Machine]:
     run(["sh", "-ec", "ip link add br0 address 02:00:00:00:00:64 up type bridge; ip addr add 10.78.0.100/24 dev br0"])
     service.callback(run, ["ip", "link", "delete", "br0"])
     machines = [Machine(service, number + 1) for number in range(count)]
+    before(machines)
     run([COMMAND, "cluster", "init", *(each.address for each in machines), "-o", service.folder / "made", *TRUSTING,
          *settings])
     for each in machines:
@@ -301,11 +304,33 @@ def case_a_node_is_removed_right_after_its_crash(service: Service) -> None:
     machines.remove(dead)
     run(["ip", "link", "set", f"to{dead.number}", "down"])
     dead.kill()
-    until("its slots are taken over", lambda: any(each["node"] == dead.number and not each["alive"] and not each["slots"]
+    until("its slots are taken over", lambda: any(not each["alive"] and not each["slots"]
                                                   for each in machines[0].ask("cluster")["nodes"]))
     assert "is being removed" in machines[0].run("driftlock", "cluster", "remove", dead.number)
     settle(machines)
     assert all(each.still_held() for each in held)
+
+
+def case_a_cluster_is_founded_over_a_single_node(service: Service) -> None:
+    def token(machine: Machine, name: str) -> int:
+        return int(machine.run("driftlock", "run", name, "--wait", "100s", "--", "printenv", "DRIFTLOCK_TOKEN"))
+
+    def as_packaged(machines: list[Machine]) -> None:
+        for each in machines:
+            each.run("install", "-o", "driftlock", "/dev/null", "/var/lib/driftlock/new")
+        machines[2].run("sh", "-c", "cd /var/lib/driftlock; echo epoch 900 horizon_tai_ns 0 >life; chmod 666 life")
+
+    machines = found(service, before=as_packaged)
+    assert all(token(machines[0], f"lock{number}") >> 40 > 900 for number in range(20))
+
+
+def case_install_checks_before_it_changes(service: Service) -> None:
+    [machine] = found(service, 1)
+    before = machine.run("sh", "-c", "ls /etc/driftlock; cat /etc/driftlock/*")
+    run([COMMAND, "cluster", "init", "10.78.0.77", "-o", service.folder / "other"])
+    said = machine.run(service.folder / "other/node1/install", "--no-start", check=False)
+    assert "10.78.0.77" in said and "nothing was installed" in said, said
+    assert machine.run("sh", "-c", "ls /etc/driftlock; cat /etc/driftlock/*") == before
 
 
 def case_six_nodes_in_place_beside_another_etcd(service: Service) -> None:

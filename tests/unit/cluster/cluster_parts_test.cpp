@@ -116,6 +116,17 @@ TEST(Joining, ANodeThatKnowsNothingLetsOthersFoundTheCluster) {
   }
 }
 
+TEST(Joining, ANewMachineFoundsTheClusterAtOnceButAboveTheTimeOfDay) {
+  const MemberOptions options;
+  ClockReading now;
+  now.tai = {kSecond, kSecond};
+  Joining joining(options, {.record = {}, .identity = {1, 1}, .founding_epoch = 500});
+  joining.found_all(now);
+  EXPECT_EQ(joining.joins_after(nullptr, {}), kLongAgo);
+  EXPECT_EQ(joining.inherited(false, now).epoch, 500U);
+  EXPECT_EQ(joining.inherited(true, now).epoch, 0U);
+}
+
 TEST(Moves, BalancingWaitsForAQuickCoordinatorButADrainDoesNot) {
   const MemberOptions options;
   Notes notes;

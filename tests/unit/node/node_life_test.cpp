@@ -122,6 +122,35 @@ TEST_F(LifeTest, AClockThatWasSetBetweenTwoLivesIsNoticed) {
   EXPECT_NEAR(ahead(kThen - 3600 * kSecond), -3600e9, kTheTestsOwnTime);
 }
 
+TEST_F(LifeTest, OnlyTheOptionLetsAClusterBeginWithLowEpochs) {
+  for (const bool by_option : {false, true}) {
+    std::filesystem::remove_all(directory_);
+    std::filesystem::create_directories(directory_);
+    std::ofstream(directory_ + "/new").close();
+    const auto life = Life::begin(directory_, 1, "",
+                                  {.wait_ns = 1, .new_service = by_option, .in_cluster = true});
+    ASSERT_TRUE(life.ok());
+    EXPECT_EQ(life.value()->why_past_unknown(), "");
+    EXPECT_EQ(life.value()->founding_epoch(), by_option ? 0 : life.value()->floor().epoch);
+    EXPECT_GT(life.value()->floor().epoch, 0U);
+  }
+}
+
+TEST_F(LifeTest, AfterABootTheTimeSinceTheLastRecordCountsAsUsed) {
+  std::filesystem::create_directories(directory_);
+  const auto boot_after = [this](Nanoseconds gap_s) {
+    std::ofstream(directory_ + "/life")
+        << "epoch 5 horizon_tai_ns 0 written " << (std::time(nullptr) + 37 - gap_s) * kSecond;
+    const auto life = Life::begin(directory_, 1, "", {.wait_ns = 1});
+    return TokenFloor{life.value()->epoch(), life.value()->floor().first_token};
+  };
+  EXPECT_EQ(boot_after(120).epoch, 6U);
+  EXPECT_GT(boot_after(120).first_token, 50'000'000'000U);
+  EXPECT_EQ(boot_after(86'400).epoch, 6U + 78);
+  EXPECT_EQ(boot_after(-86'400).epoch, 6U);
+  EXPECT_EQ(boot_after(3650 * 86'400).epoch, 6U + 7072);
+}
+
 TEST_F(LifeTest, TwoDoNotLiveInOneDirectory) {
   auto life = Life::begin(directory_);
   ASSERT_TRUE(life.ok());
@@ -191,7 +220,7 @@ TEST_F(LifeTest, AStateDirectoryOfTheSecondFormatIsBelieved) {
   auto life = Life::begin(directory_, 1, "", {.wait_ns = kSecond});
   ASSERT_TRUE(life.ok()) << life.error().message;
   EXPECT_EQ((*life)->why_past_unknown(), "");
-  EXPECT_EQ((*life)->epoch(), 13U);
+  EXPECT_EQ((*life)->epoch(), 13U + 7072) << "it was written long ago, in another boot";
   EXPECT_EQ((*life)->leases_before().of(7), 900);
 }
 
