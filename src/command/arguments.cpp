@@ -95,6 +95,9 @@ Arguments arrange(const CLI::App& app, const std::vector<std::string>& given) {
     }
     // `each` is the lock's name. Options of driftlock may stand between it and "--".
     std::size_t next = i + 1;
+    // "--" may protect a name: one with a dash in front, or one that another "--" follows.
+    found.lacks_name =
+        words_only && !each.starts_with('-') && (next == given.size() || given[next] != "--");
     while (!words_only && next < given.size() && given[next].size() > 1 &&
            given[next].front() == '-' && given[next] != "--") {
       found.timeout_behind |= given[next].rfind("--timeout", 0) == 0;

@@ -13,6 +13,7 @@ struct Arguments {
   std::vector<std::string> command;  // what `run` and `lead` run; or a clock tool with its words
   std::string subcommand;            // the first word; empty: there is none
   bool timeout_behind = false;       // --timeout follows the subcommand
+  bool lacks_name = false;           // "--" stands where the lock's name belongs
 };
 
 // As with env(1) and timeout(1), the second word after `run` begins its command, with or without

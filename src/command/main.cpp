@@ -170,6 +170,12 @@ int main_with(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return after_output(app.exit(error) == 0 ? kExitOk : kExitUsage);
   }
+  if (arguments.lacks_name) {
+    return Report(settings.json)
+        .fail(kExitUsage, "usage",
+              "no lock is named before \"--\" (an unset variable?): driftlock " +
+                  arguments.subcommand + " KEY -- COMMAND");
+  }
   settings.command = std::move(arguments.command);
   note_origins(app, settings);
   settings.timeout_behind = arguments.timeout_behind;
