@@ -21,8 +21,11 @@ std::string_view variable(const char* name) {
 // An empty variable counts as unset.
 template <typename T>
 Status read_number(const char* name, T& number) {
-  const std::string_view text = variable(name);
+  constexpr std::string_view kBlanks = " \t\r\n";
+  std::string_view text = variable(name);
   if (text.empty()) return done();
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
   const char* const end = text.data() + text.size();
   const auto read = std::from_chars(text.data(), end, number);
   if (read.ec == std::errc() && read.ptr == end) return done();
@@ -35,14 +38,17 @@ Status read_number(const char* name, T& number) {
 Result<ClientEnvironment> client_environment(const char* key_file, std::uint16_t namespace_id) {
   const SettingsPath path = settings_path();
   const Result<SettingsFile> file = read_settings_file(path);
-  if (!file.ok() && path.is_named) return file.error();
+  const bool has_key = key_file != nullptr || !variable("DRIFTLOCK_KEY_FILE").empty();
+  const bool needs_file = path.is_named || !has_key || variable("DRIFTLOCK_SERVER").empty();
+  if (!file.ok() && needs_file) return file.error();
   ClientEnvironment found;
   if (!file.ok()) {
     found.warning = file.error().message + "; the file is ignored";
     return client_variables(found);
   }
   if (!file->server.empty()) found.server = file->server;
-  if (key_file == nullptr && variable("DRIFTLOCK_KEY_FILE").empty()) {
+  found.telling = {.what = file->tell, .usual_text = file->description};
+  if (!has_key) {
     if (!file->key_file.empty()) found.key_file = file->key_file;
     found.client_id = file->client_id;
   }
@@ -103,6 +109,8 @@ Result<std::unique_ptr<Client>> connect() {
   ClientOptions options;
   use_key(key.value(), told->key_file, options.session);
   options.namespace_id = told->namespace_id;
+  options.session.description = describe_process(told->telling).lines();
+  options.is_described = true;
   return connect_udp(told->server, std::move(options));
 }
 

@@ -7,6 +7,7 @@
 
 #include <memory>
 
+#include "hw/client/process_description.hpp"
 #include "src/client/blocking/client.hpp"
 #include "src/wire/keyring.hpp"
 
@@ -17,9 +18,12 @@ struct ClientEnvironment {
   std::string key_file = "/etc/driftlock/client.key";
   std::uint64_t client_id = 0;  // 0: the only one of the file
   std::uint16_t namespace_id = 0;
+  Telling telling;
   std::string warning;  // why the settings file is not followed, in whole or in part
 };
-// A key file or a namespace that the program has chosen replaces those of the environment.
+// A key file or a namespace that the program has chosen replaces those of the environment. A
+// settings file that cannot be understood is an Error, unless nothing would be taken from it that
+// decides where the program locks.
 [[nodiscard]] Result<ClientEnvironment> client_environment(const char* key_file = nullptr,
                                                            std::uint16_t namespace_id = 0);
 // The same without the settings file, for a program that has chosen its server.

@@ -107,7 +107,8 @@ template <Port P>
                                                            ClientOptions options) {
   options.seed = random_seed();
   options.node_name = address_text(node);
-  if (options.session.description.empty()) options.session.description = describe_process().lines();
+  if (options.session.description.empty() && !options.is_described)
+    options.session.description = describe_process().lines();
   return Client::connect(std::move(options), std::make_unique<PortTransport<P>>(port, node),
                          std::make_unique<SystemClock>());
 }

@@ -77,6 +77,7 @@ ClientDescription describe_process(const Telling& telling) {
   }
   if (tells("text")) {
     description.text = telling.text.empty() ? environment("DRIFTLOCK_DESCRIPTION") : telling.text;
+    if (description.text.empty()) description.text = telling.usual_text;
   }
   return description;
 }

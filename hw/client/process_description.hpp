@@ -11,10 +11,11 @@
 namespace driftlock {
 
 struct Telling {
-  std::string what{};     // like DRIFTLOCK_TELL, which overrides it; empty: everything
-  std::string text{};     // default: DRIFTLOCK_DESCRIPTION
-  std::string program{};  // default: the program's name
-  int process = 0;        // default: the process id
+  std::string what{};        // like DRIFTLOCK_TELL, which overrides it; empty: everything
+  std::string text{};        // default: DRIFTLOCK_DESCRIPTION, else `usual_text`
+  std::string usual_text{};  // from the settings file
+  std::string program{};     // default: the program's name
+  int process = 0;           // default: the process id
 };
 // An Error if the text would be cut.
 [[nodiscard]] Status check_description(const ClientDescription& description);

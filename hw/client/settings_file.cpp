@@ -11,47 +11,63 @@ namespace driftlock {
 namespace {
 
 template <typename T>
-Status take_number(const toml::table& file, const char* name, T& value) {
-  const auto node = file[name];
-  if (!node) return done();
+Status take_number(const toml::node& node, T& value) {
   const std::optional<std::int64_t> number = node.value_exact<std::int64_t>();
   if (!number || *number < 0 ||
       static_cast<std::uint64_t>(*number) > std::numeric_limits<T>::max()) {
-    return Error{std::string(name) + " must be a whole number in range"};
+    return Error{"must be a whole number in range"};
   }
   value = static_cast<T>(*number);
   return done();
 }
 
-Status take_string(const toml::table& file, const char* name, std::string& value) {
-  const auto node = file[name];
-  if (!node) return done();
+Status take_string(const toml::node& node, std::string& value) {
   const std::optional<std::string> text = node.value<std::string>();
-  if (!text) return Error{std::string(name) + " must be a string"};
+  if (!text) return Error{"must be a string"};
   value = *text;
   return done();
 }
 
+// Nothing if there is no such setting.
+std::optional<Status> take_setting(std::string_view name, const toml::node& node,
+                                   SettingsFile& settings) {
+  if (name == "namespace") return take_number(node, settings.namespace_id);
+  if (name == "client_id") return take_number(node, settings.client_id);
+  if (name == "admin") return take_string(node, settings.admin);
+  if (name == "key_file") return take_string(node, settings.key_file);
+  if (name == "description") {
+    if (Status taken = take_string(node, settings.description); !taken.ok()) return taken;
+    if (settings.description.size() <= ClientDescription::kTextBytesMax) return done();
+    return Error{"has more than " + std::to_string(ClientDescription::kTextBytesMax) + " bytes"};
+  }
+  if (name == "tell") {
+    if (Status taken = take_string(node, settings.tell); !taken.ok()) return taken;
+    if (check_telling(settings.tell).ok()) return done();
+    return Error{"may list only host, process, program, text, none"};
+  }
+  if (name != "server") return std::nullopt;
+  if (Status taken = take_string(node, settings.server); !taken.ok()) return taken;
+  if (settings.server.empty()) return Error{"is empty"};  // the default may be another service
+  return done();
+}
+
+// An Error begins with the line.
 Status read_table(const toml::table& file, SettingsFile& settings) {
-  for (const auto& [name, value] : file) {
-    constexpr std::array<std::string_view, 7> kKnown{
-        "server", "key_file", "client_id", "namespace", "admin", "tell", "description"};
-    if (std::ranges::count(kKnown, name.str()) == 0) {
-      return Error{"unknown setting " + std::string(name.str())};
-    }
-  }
-  for (const Status& status :
-       {take_string(file, "server", settings.server), take_string(file, "admin", settings.admin),
-        take_string(file, "key_file", settings.key_file), take_string(file, "tell", settings.tell),
-        take_string(file, "description", settings.description),
-        take_number(file, "namespace", settings.namespace_id),
-        take_number(file, "client_id", settings.client_id)}) {
-    if (!status.ok()) return status;
-  }
-  if (const Status tell = check_telling(settings.tell); !tell.ok()) {
-    return Error{"tell: " + tell.error().message};
+  for (const auto& [key, node] : file) {
+    const std::string name(key.str());
+    const std::optional<Status> taken = take_setting(name, node, settings);
+    if (taken && taken->ok()) continue;
+    return Error{std::to_string(key.source().begin.line) + ": " +
+                 (taken ? name + " " + taken->error().message : "unknown setting " + name)};
   }
   return done();
+}
+
+// A link to nowhere is not absent, and neither is a file in a folder that may not be searched.
+bool is_absent(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::symlink_status(path, ignored).type() ==
+         std::filesystem::file_type::not_found;
 }
 
 }  // namespace
@@ -65,11 +81,11 @@ SettingsPath settings_path() {
 Result<SettingsFile> read_settings_file(const SettingsPath& file) {
   SettingsFile settings;
   std::error_code ignored;
-  if (!file.is_named && !std::filesystem::exists(file.path, ignored)) return settings;
-  const Result<toml::table> table = read_toml_file(file.path);
+  if (!file.is_named && is_absent(file.path)) return settings;
+  const Result<toml::table> table = read_toml_file(file.path, nullptr, 1);
   if (!table.ok()) return table.error();
   const Status read = read_table(table.value(), settings);
-  if (!read.ok()) return Error{file.path + ": " + read.error().message};
+  if (!read.ok()) return Error{file.path + ":" + read.error().message};
   if (!settings.key_file.empty() && !std::filesystem::exists(settings.key_file, ignored)) {
     const auto beside = std::filesystem::path(file.path).parent_path() / settings.key_file;
     if (std::filesystem::exists(beside, ignored)) settings.key_file = beside;

@@ -4,12 +4,8 @@
 #include <toml++/toml.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 
-#include "src/base/result.hpp"
+#include "hw/os/small_file.hpp"
 
 namespace driftlock {
 
@@ -42,17 +38,12 @@ namespace driftlock {
 
 // An Error begins with the path, and the line if there is one. `prepare` may edit the text first.
 [[nodiscard]] inline Result<toml::table> read_toml_file(const std::string& path,
-                                                        void (*prepare)(std::string&) = nullptr) {
-  constexpr std::size_t kBytesMax = 64 << 20;
+                                                        void (*prepare)(std::string&) = nullptr,
+                                                        std::size_t mib_max = 64) {
   constexpr int kLevelsMax = 16;
-  std::ifstream file(path, std::ios::binary);
-  std::string text;
-  for (std::array<char, 4096> chunk{}; file && text.size() <= kBytesMax;) {
-    text.append(chunk.data(), file.read(chunk.data(), chunk.size()).gcount());
-  }
-  if (text.size() > kBytesMax) return Error{path + ": is larger than the limit of 64 MiB"};
-  if (!file.eof())
-    return Error{path + ": could not be opened for reading: " + std::strerror(errno)};
+  Result<std::string> read = read_small_file(path, mib_max);
+  if (!read.ok()) return read.error();
+  std::string text = std::move(read).value();
   if (prepare != nullptr) prepare(text);
   if (const std::ptrdiff_t line = too_deep_toml_line(text, kLevelsMax)) {
     return Error{path + ":" + std::to_string(line) + ": is nested beyond the limit of 16 levels"};

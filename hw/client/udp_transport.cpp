@@ -200,7 +200,7 @@ Result<std::unique_ptr<Client>> connect_udp(const std::string& server, ClientOpt
     options.spin_ns = spin.value();
     options.polls_within_budget = std::getenv("DRIFTLOCK_SPIN_US") == nullptr;
   }
-  if (options.session.description.empty()) {
+  if (options.session.description.empty() && !options.is_described) {
     options.session.description = describe_process().lines();
   }
   return Client::connect(std::move(options), std::move(transport).value(),

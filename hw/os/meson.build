@@ -1,6 +1,7 @@
 hw_os_lib = static_library('driftlock_hw_os',
   'cpu_quota.cpp',
   'interface.cpp',
+  'small_file.cpp',
   'socket_address.cpp',
   'table_memory.cpp',
   'this_process.cpp',

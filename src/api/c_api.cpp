@@ -183,6 +183,60 @@ void signal_outcome(driftlock_client& owner, const Outcome& outcome) {
   static_cast<void>(!write(owner.descriptor, &one, sizeof(one)));
 }
 
+int connect_as(const driftlock_options& options, driftlock::Telling telling,
+               driftlock_client** out) {
+  if (options.server == nullptr || options.key_file == nullptr) {
+    return fail(DRIFTLOCK_INVALID, "server and key_file must be set");
+  }
+  if (const driftlock::Status spelt = driftlock::check_servers(options.server); !spelt.ok())
+    return fail(DRIFTLOCK_INVALID, spelt.error().message);
+  if (options.slots == 1 || options.slots > wire::kSlotsMax)
+    return fail(DRIFTLOCK_INVALID, "slots is 2 to 255, not " + std::to_string(options.slots));
+  if (const auto fits = driftlock::check_resume_within(options.resume_within_ns); !fits.ok())
+    return fail(DRIFTLOCK_INVALID, fits.error().message);
+  std::optional<std::uint64_t> id;
+  if (options.client_id != 0) id = options.client_id;
+  const Result<driftlock::ClientKey> key = driftlock::load_client_key(options.key_file, id);
+  if (!key.ok()) return fail(DRIFTLOCK_INVALID, key.error().message);
+  if (const std::string ignored = driftlock::ignored_namespace_warning(options.namespace_id);
+      !ignored.empty())
+    warn(ignored);
+  auto made = std::make_unique<driftlock_client>();
+  made->descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (made->descriptor < 0) return fail(DRIFTLOCK_INVALID, "no descriptor is free");
+  made->timeout_ns = options.timeout_ns > 0 ? options.timeout_ns : 5 * driftlock::kSecond;
+  driftlock::ClientOptions client_options;
+  driftlock::use_key(key.value(), options.key_file, client_options.session);
+  client_options.session.slots = static_cast<std::uint8_t>(options.slots);
+  client_options.session.term_ns = options.term_ns;
+  client_options.session.lock_delay_ms = options.lock_delay_ms;
+  client_options.session.resume_within_ns = options.resume_within_ns;
+  client_options.session.take_advances = options.early_grants != 0;
+  client_options.namespace_id = options.namespace_id;
+  if (options.description != nullptr) telling.text = options.description;
+  const driftlock::ClientDescription description = driftlock::describe_process(telling);
+  if (const driftlock::Status fits = driftlock::check_description(description); !fits.ok())
+    return fail(DRIFTLOCK_INVALID, fits.error().message);
+  client_options.session.description = description.lines();
+  client_options.is_described = true;
+  client_options.short_waits_time_out = true;
+  client_options.is_lazy = options.lazy != 0;
+  client_options.patience_ns = made->timeout_ns;
+  client_options.on_event = [owner = made.get(), callback = options.on_event,
+                             user = options.user](const client::Event& event) {
+    const int number = event_number(event.kind);
+    const InCallback marked(owner);
+    log_loss(event);
+    if (callback != nullptr && number >= 0 && !owner->disconnected) callback(user, number);
+  };
+  Result<std::unique_ptr<Client>> connected =
+      driftlock::connect_udp(options.server, std::move(client_options));
+  if (!connected.ok()) return fail(DRIFTLOCK_NO_ANSWER, connected.error().message);
+  made->client = std::move(connected).value();
+  *out = made.release();
+  return DRIFTLOCK_OK;
+}
+
 int connect_by_environment(driftlock_options options, driftlock_client** out) {
   const Result<driftlock::ClientEnvironment> told =
       options.server != nullptr
@@ -190,14 +244,12 @@ int connect_by_environment(driftlock_options options, driftlock_client** out) {
           : driftlock::client_environment(options.key_file, options.namespace_id);
   if (!told.ok()) return fail(DRIFTLOCK_INVALID, told.error().message);
   if (!told->warning.empty()) warn(told->warning);
-  options.size = sizeof(options);
-  options.use_environment = 0;
   if (options.server == nullptr) options.server = told->server.c_str();
   if (options.key_file == nullptr) options.key_file = told->key_file.c_str();
   if (options.client_id == 0) options.client_id = told->client_id;
   if (options.namespace_id == 0 && options.names_namespace == 0)
     options.namespace_id = told->namespace_id;
-  return driftlock_connect(&options, out);
+  return connect_as(options, told->telling, out);
 }
 
 }  // namespace
@@ -232,55 +284,7 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   if (!has_size(given, "driftlock_options")) return DRIFTLOCK_INVALID;
   const driftlock_options options = copy_of(given);
   if (given == nullptr || options.use_environment != 0) return connect_by_environment(options, out);
-  if (options.server == nullptr || options.key_file == nullptr) {
-    return fail(DRIFTLOCK_INVALID, "server and key_file must be set");
-  }
-  if (const driftlock::Status spelt = driftlock::check_servers(options.server); !spelt.ok())
-    return fail(DRIFTLOCK_INVALID, spelt.error().message);
-  if (options.slots == 1 || options.slots > wire::kSlotsMax)
-    return fail(DRIFTLOCK_INVALID, "slots is 2 to 255, not " + std::to_string(options.slots));
-  if (const auto fits = driftlock::check_resume_within(options.resume_within_ns); !fits.ok())
-    return fail(DRIFTLOCK_INVALID, fits.error().message);
-  std::optional<std::uint64_t> id;
-  if (options.client_id != 0) id = options.client_id;
-  const Result<driftlock::ClientKey> key = driftlock::load_client_key(options.key_file, id);
-  if (!key.ok()) return fail(DRIFTLOCK_INVALID, key.error().message);
-  if (const std::string ignored = driftlock::ignored_namespace_warning(options.namespace_id);
-      !ignored.empty())
-    warn(ignored);
-  auto made = std::make_unique<driftlock_client>();
-  made->descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (made->descriptor < 0) return fail(DRIFTLOCK_INVALID, "no descriptor is free");
-  made->timeout_ns = options.timeout_ns > 0 ? options.timeout_ns : 5 * driftlock::kSecond;
-  driftlock::ClientOptions client_options;
-  driftlock::use_key(key.value(), options.key_file, client_options.session);
-  client_options.session.slots = static_cast<std::uint8_t>(options.slots);
-  client_options.session.term_ns = options.term_ns;
-  client_options.session.lock_delay_ms = options.lock_delay_ms;
-  client_options.session.resume_within_ns = options.resume_within_ns;
-  client_options.session.take_advances = options.early_grants != 0;
-  client_options.namespace_id = options.namespace_id;
-  const std::string text = options.description != nullptr ? options.description : "";
-  const driftlock::ClientDescription description = driftlock::describe_process({.text = text});
-  if (const driftlock::Status fits = driftlock::check_description(description); !fits.ok())
-    return fail(DRIFTLOCK_INVALID, fits.error().message);
-  client_options.session.description = description.lines();
-  client_options.short_waits_time_out = true;
-  client_options.is_lazy = options.lazy != 0;
-  client_options.patience_ns = made->timeout_ns;
-  client_options.on_event = [owner = made.get(), callback = options.on_event,
-                             user = options.user](const client::Event& event) {
-    const int number = event_number(event.kind);
-    const InCallback marked(owner);
-    log_loss(event);
-    if (callback != nullptr && number >= 0 && !owner->disconnected) callback(user, number);
-  };
-  Result<std::unique_ptr<Client>> connected =
-      driftlock::connect_udp(options.server, std::move(client_options));
-  if (!connected.ok()) return fail(DRIFTLOCK_NO_ANSWER, connected.error().message);
-  made->client = std::move(connected).value();
-  *out = made.release();
-  return DRIFTLOCK_OK;
+  return connect_as(options, {}, out);
 }
 
 void driftlock_disconnect(driftlock_client* owner) {

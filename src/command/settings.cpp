@@ -19,7 +19,7 @@ Status load_settings(const std::string& path, bool required, Settings& settings)
   settings.namespace_id = file->namespace_id;
   settings.has_chosen_file = required;
   settings.tell = file->tell;
-  settings.description = file->description;
+  settings.usual_description = file->description;
   return done();
 }
 

@@ -48,6 +48,7 @@ struct Settings {
 
   std::string tell;  // what nodes are told of this program: see hw/client/process_description.hpp
   std::string description;           // for people who ask who has the lock
+  std::string usual_description;     // from the settings file
   std::string program;               // run: what it runs
   int process = 0;                   // run: what the user has started
   std::vector<std::string> command;  // the words that belong to a job or to a clock tool

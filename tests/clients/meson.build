@@ -57,6 +57,8 @@ actors = [executable('actor_c', 'actor/actor.c', dependencies: libdriftlock_dep)
 test('first_hour', python, args: [files('first_hour_test.py'), driftlockd, driftlock_exe], depends: actors,
   env: client_environment + {'ACTOR_C': actors[0].full_path(), 'LIBRARY': libdriftlock.full_path()},
   kwargs: long_test, timeout: 600)
+test('settings', python, args: [files('settings_test.py'), driftlockd, driftlock_exe], depends: actors,
+  env: client_environment + {'ACTOR_C': actors[0].full_path()}, kwargs: long_test, timeout: 600)
 agent_test = [files('agent_test.py'), driftlockd, driftlock_exe]
 test('agent', python, args: agent_test, depends: actors, env: client_environment, kwargs: long_test, timeout: 900)
 test('reports', python, args: [files('reports_test.py'), driftlockd, driftlock_exe], depends: actors,

@@ -2,7 +2,6 @@ package driftlock
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"net"
@@ -12,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/BurntSushi/toml"
 )
 
 // Config says where and how to connect. The zero value goes by the environment and /etc/driftlock/client.toml.
@@ -44,6 +41,8 @@ type Config struct {
 	Logf func(format string, arguments ...any)
 	// ResumeWithin suspends locks for up to this time if their lease runs out; an hour at most. See Lock.AwaitResume.
 	ResumeWithin time.Duration
+
+	tell string // DRIFTLOCK_TELL, else the settings file's
 }
 
 // firstOf returns the first value that is not zero.
@@ -61,7 +60,7 @@ func numberFrom(variable string, bits int, given uint64) (uint64, error) {
 	if given != 0 || text == "" {
 		return given, nil
 	}
-	number, err := strconv.ParseUint(text, 10, bits)
+	number, err := strconv.ParseUint(strings.TrimSpace(text), 10, bits)
 	if err != nil {
 		return 0, fmt.Errorf("%s: %q is no whole number in range", variable, text)
 	}
@@ -94,6 +93,8 @@ func (c *Config) complete() (err error) {
 	} else if named := os.Getenv("DRIFTLOCK_NAMESPACE"); c.Namespace == 0 && strings.Trim(named, "0") != "" {
 		c.Logf("driftlock: DRIFTLOCK_NAMESPACE=%s is ignored, because this program names its server: it locks in namespace 0", named)
 	}
+	c.Description = firstOf(c.Description, os.Getenv("DRIFTLOCK_DESCRIPTION"), file.Description)
+	c.tell = firstOf(os.Getenv("DRIFTLOCK_TELL"), file.Tell)
 	c.KeyFile, err = filepath.Abs(firstOf(c.KeyFile, os.Getenv("DRIFTLOCK_KEY_FILE"), file.KeyFile, "/etc/driftlock/client.key"))
 	if err != nil || c.Servers != "" {
 		return err
@@ -130,7 +131,7 @@ func (c *Config) resolve(ctx context.Context) (found []netip.AddrPort, failure e
 	return found, nil
 }
 
-// describe tells who this is, as far as DRIFTLOCK_TELL allows.
+// describe tells who this is, as far as the settings allow.
 func (c *Config) describe() string {
 	cut := func(text string, length int) string {
 		if len(text) > length {
@@ -139,73 +140,14 @@ func (c *Config) describe() string {
 		return text
 	}
 	host, _ := os.Hostname()
-	allowed := os.Getenv("DRIFTLOCK_TELL")
 	var lines []string
 	for _, fact := range [][2]string{
-		{"text", firstOf(c.Description, os.Getenv("DRIFTLOCK_DESCRIPTION"))},
+		{"text", c.Description},
 		{"process", strconv.Itoa(os.Getpid())}, {"host", host}, {"program", filepath.Base(os.Args[0])},
 	} {
-		if fact[1] != "" && (allowed == "" || strings.Contains(allowed, fact[0])) {
+		if fact[1] != "" && (c.tell == "" || among(fact[0], listed(c.tell)...)) {
 			lines = append(lines, fact[0]+"="+strings.ReplaceAll(fact[1], "\n", " "))
 		}
 	}
 	return cut(strings.Join(lines, "\n"), 240)
-}
-
-// The host's settings file, which the `driftlock` command reads too.
-
-const usualSettingsPath = "/etc/driftlock/client.toml"
-
-type settingsFile struct {
-	Server, Admin, Tell, Description string
-	KeyFile                          string `toml:"key_file"`
-	ClientID                         uint64 `toml:"client_id"`
-	Namespace                        uint16
-}
-
-func readSettings(path string) (file settingsFile, err error) {
-	meta, err := toml.DecodeFile(path, &file)
-	if err == nil && len(meta.Undecoded()) > 0 {
-		err = fmt.Errorf("unknown setting %s", meta.Undecoded()[0])
-	}
-	if err != nil {
-		return settingsFile{}, fmt.Errorf("%s: %w", path, err)
-	}
-	if file.KeyFile != "" && !filepath.IsAbs(file.KeyFile) && !fileExists(file.KeyFile) {
-		if beside := filepath.Join(filepath.Dir(path), file.KeyFile); fileExists(beside) {
-			file.KeyFile = beside
-		}
-	}
-	return file, nil
-}
-
-func fileExists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
-// hostSettings returns what the file contributes to the configuration.
-//
-// Its namespace applies only if DRIFTLOCK_CONFIG names the file. Otherwise a program would change its namespace when
-// this package is upgraded, and old and new processes would share no lock.
-func (c *Config) hostSettings() (settingsFile, error) {
-	named := os.Getenv("DRIFTLOCK_CONFIG")
-	file, err := readSettings(firstOf(named, usualSettingsPath))
-	if c.KeyFile != "" || os.Getenv("DRIFTLOCK_KEY_FILE") != "" {
-		file.ClientID = 0 // it belongs to the file's key
-	}
-	if c.Namespace != 0 || os.Getenv("DRIFTLOCK_NAMESPACE") != "" {
-		file.Namespace = 0
-	}
-	if named != "" {
-		return file, err
-	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		c.Logf("driftlock: %v; the file is ignored", err)
-	} else if file.Namespace != 0 {
-		c.Logf("driftlock: %s sets namespace %d, but this program locks in namespace 0. To follow the file, set "+
-			"DRIFTLOCK_CONFIG=%[1]s; to stay, set DRIFTLOCK_NAMESPACE=0", usualSettingsPath, file.Namespace)
-	}
-	file.Namespace = 0
-	return file, nil
 }

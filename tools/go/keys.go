@@ -39,11 +39,11 @@ func (k clientKey) current(path string) clientKey {
 
 // loadKey reads the entry with this id; with 0, the only one.
 func loadKey(path string, id uint64) (clientKey, error) {
-	text, err := os.ReadFile(path)
+	text, err := readText(path, 64)
 	if err != nil {
 		return clientKey{}, err
 	}
-	key, err := parseKey(strings.TrimPrefix(string(text), "\uFEFF"), id)
+	key, err := parseKey(text, id)
 	if err != nil {
 		return key, fmt.Errorf("%s: %w", path, err)
 	}

@@ -40,6 +40,7 @@ class Client;
 struct ClientOptions {
   client::SessionOptions session;
   std::uint16_t namespace_id = 0;
+  bool is_described = false;              // session.description counts even if it is empty
   SecretKey seed;                         // random; a source of nonces
   Nanoseconds patience_ns = 5 * kSecond;  // timeout for an answer, on top of the requested wait
   std::string node_name = "the node";     // for messages: "192.0.2.7:4780"

@@ -167,11 +167,13 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   options.session.lock_delay_ms = static_cast<std::uint32_t>(settings.lock_delay_ns / kMillisecond);
   const ClientDescription description = describe_process({.what = settings.tell,
                                                           .text = settings.description,
+                                                          .usual_text = settings.usual_description,
                                                           .program = settings.program,
                                                           .process = settings.process});
   if (const Status fits = check_description(description); !fits.ok())
     return {nullptr, kExitUsage, fits.error().message};
   options.session.description = description.lines();
+  options.is_described = true;
   options.namespace_id = settings.namespace_id;
   options.patience_ns = settings.timeout_ns;
   const Nanoseconds began_ns = local_now_ns();

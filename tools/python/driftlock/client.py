@@ -16,7 +16,7 @@ from .arguments import LockRequest, duration_ns, key_bytes, lock_mode, lock_requ
 from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
 from .backend import Backend, Options
-from .description import describe_program
+from .description import Telling, describe_program
 from .errors import DriftlockError, NodeSilent, Refused, WrongArgument
 from .grants import Grant, Grants
 from .keys import ClientKey, load_key
@@ -66,10 +66,10 @@ class Client:
                  namespace: int | None = None, term: float = 0.0, patience: float = 5.0, lock_delay: float = 0.0,
                  description: str = "", encrypt: bool = False, early_grants: bool = False,
                  lazy: bool = False, resume_within: float = 0.0) -> None:
-        entry = None
+        entry, telling = None, Telling()
         if servers is None:
-            host = host_settings(namespace)
-            servers, namespace = host.servers, host.namespace
+            host = host_settings(namespace, key_file is not None or key is not None)
+            servers, namespace, telling = host.servers, host.namespace, host.telling
             if key_file is None and key is None:
                 key_file, entry = host.key_file, None if name else host.client_id
         elif not isinstance(servers, str):
@@ -99,8 +99,8 @@ class Client:
         self._options = Options(
             servers, own._replace(encrypt=own.encrypt or encrypt), namespace, duration_ns(term, "term"), patience_ns,
             delay_ms, bool(early_grants) and not resume_ns, b"", resume_ns)
-        self._description = description
-        describe_program(description)  # refuses one that is too long
+        self._describe = functools.partial(describe_program, description, telling)
+        self._describe()  # refuses one that is too long
         if not lazy:
             self._open()
 
@@ -110,7 +110,7 @@ class Client:
         try:
             if self._process or self._closed:
                 return
-            self._backend = _connect(self._options._replace(description=describe_program(self._description)))
+            self._backend = _connect(self._options._replace(description=self._describe()))
             self.native = not isinstance(self._backend, PureBackend)
             self._end = weakref.finalize(self, self._backend.end)
             self._end.atexit = False

@@ -3,10 +3,9 @@
 import hashlib
 import os
 import stat
-import tomllib
 from typing import Any, NamedTuple
 
-from . import system
+from . import system, toml_file
 from .errors import DriftlockError, WrongArgument
 
 _UNKNOWN_USER = 65534  # whom a container does not know
@@ -80,11 +79,7 @@ def _without_repeated_encrypt(text: str) -> str:
 
 
 def _read_clients(path: str) -> list[ClientKey]:
-    try:
-        with open(path, "rb") as file:
-            top = tomllib.loads(_without_repeated_encrypt(file.read().decode("utf-8-sig")))
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise DriftlockError(f"{path}: not TOML: {error}") from None
+    top = toml_file.parse(path, _without_repeated_encrypt(toml_file.read_text(path, 64)))
     for name in _RESTRICTIONS:
         if not isinstance(top.get(name, {}), dict | list):
             raise DriftlockError(f"{path}: {name} belongs below a [[client]]")

@@ -5,15 +5,18 @@ when this package is upgraded, and old and new processes would share no lock."""
 
 import logging
 import os
-import tomllib
+import re
 from typing import Any, NamedTuple
 
+from . import toml_file
+from .description import TEXT_BYTES_MAX, Telling, listed
 from .errors import DriftlockError, WrongArgument
 
 _LOG = logging.getLogger("driftlock")
 _USUAL_PATH = "/etc/driftlock/client.toml"
-_TYPES = {"server": str, "key_file": str, "admin": str, "tell": str, "description": str, "client_id": int,
-          "namespace": int}
+_TEXTS = "server", "key_file", "admin", "tell", "description"
+_NUMBERS_MAX = {"client_id": (1 << 63) - 1, "namespace": 0xFFFF}
+_TOLD = "host", "process", "program", "text", "none"
 
 
 class HostSettings(NamedTuple):
@@ -21,15 +24,16 @@ class HostSettings(NamedTuple):
     key_file: str
     client_id: int | None  # which entry of the key file
     namespace: int
+    telling: Telling
 
 
-def host_settings(namespace: int | None) -> HostSettings:
-    """`namespace` is the one that the program has chosen, if any."""
-    named = os.environ.get("DRIFTLOCK_CONFIG")
+def host_settings(namespace: int | None, has_key: bool = False) -> HostSettings:
+    """`namespace` is the one that the program has chosen, if any. `has_key`: the program has chosen its key."""
+    named, key_file = os.environ.get("DRIFTLOCK_CONFIG"), os.environ.get("DRIFTLOCK_KEY_FILE")
     try:
-        file = _read(named or _USUAL_PATH) if named or os.path.exists(_USUAL_PATH) else {}
+        file = _read(named or _USUAL_PATH) if named or not _is_absent(_USUAL_PATH) else {}
     except DriftlockError as error:
-        if named:
+        if named or not (os.environ.get("DRIFTLOCK_SERVER") and (has_key or key_file)):
             raise
         _LOG.warning("%s; the file is ignored", error)
         file = {}
@@ -41,10 +45,10 @@ def host_settings(namespace: int | None) -> HostSettings:
         _LOG.warning("%s sets namespace %d, but this program locks in namespace 0. To follow the file, set "
                      "DRIFTLOCK_CONFIG=%s; to stay, set DRIFTLOCK_NAMESPACE=0",
                      _USUAL_PATH, file["namespace"], _USUAL_PATH)
-    key_file = os.environ.get("DRIFTLOCK_KEY_FILE")
     client_id = _number_in("DRIFTLOCK_CLIENT_ID") or (None if key_file else file.get("client_id") or None)
     return HostSettings(os.environ.get("DRIFTLOCK_SERVER") or file.get("server") or "127.0.0.1:4780",
-                        key_file or file.get("key_file") or "/etc/driftlock/client.key", client_id, namespace or 0)
+                        key_file or file.get("key_file") or "/etc/driftlock/client.key", client_id, namespace or 0,
+                        Telling(file.get("tell", ""), file.get("description", "")))
 
 
 def warn_of_ignored_namespace(namespace: int) -> None:
@@ -56,23 +60,46 @@ def warn_of_ignored_namespace(namespace: int) -> None:
 
 def _number_in(variable: str) -> int | None:
     text = os.environ.get(variable)
+    if text and not re.fullmatch("[0-9]{1,20}", text.strip()):
+        raise WrongArgument(f"{variable}: {text!r} is not a whole number")
+    return int(text) if text else None
+
+
+def _is_absent(path: str) -> bool:
+    """A link to nowhere is not absent, and neither is a file in a folder that may not be searched."""
     try:
-        return int(text) if text else None
-    except ValueError:
-        raise WrongArgument(f"{variable}: {text!r} is not a whole number") from None
+        os.lstat(path)
+    except OSError as error:
+        return isinstance(error, FileNotFoundError | NotADirectoryError)
+    return False
+
+
+def _mistake_in(name: str, value: Any) -> str | None:
+    if name in _NUMBERS_MAX:
+        fits = type(value) is int and 0 <= value <= _NUMBERS_MAX[name]
+        return None if fits else f"{name} must be a whole number in range"
+    if name not in _TEXTS:
+        return f"unknown setting {name}"
+    if not isinstance(value, str):
+        return f"{name} must be a string"
+    if name == "server" and not value:  # the default may be another service
+        return "server is empty"
+    if name == "description" and len(value.encode()) > TEXT_BYTES_MAX:
+        return f"description has more than {TEXT_BYTES_MAX} bytes"
+    if name == "tell" and not set(listed(value)) <= set(_TOLD):
+        return f"tell may list only {', '.join(_TOLD)}"
+    return None
 
 
 def _read(path: str) -> dict[str, Any]:
     try:
-        with open(path, "rb") as file:
-            settings = tomllib.loads(file.read().decode("utf-8-sig"))
-    except (OSError, tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise DriftlockError(f"{path}: {error}") from None
-    for name, value in settings.items():
-        if name not in _TYPES:
-            raise DriftlockError(f"{path}: unknown setting {name}")
-        if type(value) is not _TYPES[name]:
-            raise DriftlockError(f"{path}: {name} must be {'a string' if _TYPES[name] is str else 'a whole number'}")
+        text = toml_file.read_text(path, 1)
+    except OSError as error:
+        raise DriftlockError(f"{path}: could not be opened for reading: {error.strerror}") from None
+    settings = toml_file.parse(path, text)
+    for name, value in sorted(settings.items()):
+        if mistake := _mistake_in(name, value):
+            raise DriftlockError(f"{path}:{toml_file.line_of(name, text)}: {mistake}")
     if settings.get("key_file") and not os.path.exists(settings["key_file"]):
         beside = os.path.join(os.path.dirname(path), settings["key_file"])
         if os.path.exists(beside):
