@@ -43,6 +43,7 @@ class SentDatagrams {
     }
     return nullptr;
   }
+  void forget_all() { std::ranges::fill(ring_, SentDatagram{}); }
   void forget_opens() {
     for (SentDatagram& sent : ring_) {
       if (sent.opens) sent = {};

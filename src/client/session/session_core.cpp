@@ -291,6 +291,8 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   const auto reply = wire::load<wire::OpenReply>(wire::record(datagram.data(), 0));
   const std::optional<Channel> channel = opening_.receive(reply, header, now);
   if (!channel) return;
+  // The node has not restarted, so only unsigned errors say that the old session is over.
+  if (holds_by_lease() && header.epoch == session_.epoch) return opening_.postpone(now);
   // The node answers, and not to the old session. If it has restarted, tickets prove what it does
   // not remember.
   // Only a later incarnation of the node takes tickets, and only while the lease of before has not
@@ -305,6 +307,7 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
     lose(now);
   }
   session_.phase = Phase::kOpening;
+  session_.sent.forget_all();  // late errors about the old session say nothing of the new one
   if (session_.epoch != header.epoch) session_.lease.forget_clock();
   session_.epoch = header.epoch;
   learn_clock(header, moment, now);
@@ -353,10 +356,10 @@ void SessionCore::receive_hint(const wire::Header& header, const LocalTime& now)
   if (status != wire::Status::kNoSession || sent->opens) return;
   if (session_.phase == Phase::kClosing) return lose(now);
   if (!session_.is_open() || ++hints_ < kHintsForReopen) return;
-  if (!session_.options.reopen) return lose(now);
+  if (!session_.options.reopen && !holds_by_lease()) return lose(now);
   session_.lease.doubt();
   if (!unproven_) announce(HolderState::kJeopardy);
-  opening_.start(now);
+  if (session_.options.reopen) opening_.start(now);
 }
 
 void SessionCore::lose(const LocalTime& now) {

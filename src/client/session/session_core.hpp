@@ -183,6 +183,7 @@ class SessionCore {
   void receive_hint(const wire::Header& header, const LocalTime& now);
   void learn_clock(const wire::Header& header, const Moment& sent, const LocalTime& now);
   void begin_session(const wire::OpenReply& reply, bool reclaims, const LocalTime& now);
+  [[nodiscard]] bool holds_by_lease() const { return is_open() && locks_held() != 0; }
   void announce(HolderState state);
   void lose(const LocalTime& now);
 

@@ -25,6 +25,11 @@ class Opening {
   void start(const LocalTime& now);
   void use_pass(const Pass& pass) { pass_ = pass; }
   void stop() { is_active_ = false; }
+  // Abandons the session that the node has opened, and tries again after a pause.
+  void postpone(const LocalTime& now) {
+    begin_attempt(now);
+    next_send_ns_ = now.local_ns + session_.hurried(options_.retry_max_ns);
+  }
   // Sends the open again now, without backoff.
   void hurry(const LocalTime& now) {
     if (is_active_) next_send_ns_ = std::min(next_send_ns_, now.local_ns);
