@@ -106,6 +106,7 @@ template <Port P>
 [[nodiscard]] Result<std::unique_ptr<Client>> connect_port(P& port, const Endpoint& node,
                                                            ClientOptions options) {
   options.seed = random_seed();
+  options.session.fresh_random = fresh_random;
   options.node_name = address_text(node);
   if (options.session.description.empty() && !options.is_described)
     options.session.description = describe_process().lines();

@@ -188,10 +188,18 @@ SecretKey random_seed() {
   return seed;
 }
 
+std::uint64_t fresh_random() {
+  std::uint64_t bits = 0;
+  const ssize_t bytes = getrandom(&bits, sizeof(bits), 0);
+  DRIFTLOCK_ASSERT(bytes == sizeof(bits));
+  return bits;
+}
+
 Result<std::unique_ptr<Client>> connect_udp(const std::string& server, ClientOptions options) {
   Result<std::unique_ptr<UdpTransport>> transport = UdpTransport::open(server);
   if (!transport.ok()) return transport.error();
   options.seed = random_seed();
+  options.session.fresh_random = fresh_random;
   options.node_name = server;
   if (options.agent == nullptr) options.agent = std::make_shared<AgentLink>();
   if (options.spin_ns == 0) {

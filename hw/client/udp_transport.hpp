@@ -78,6 +78,8 @@ class SystemClock final : public client::LocalClock {
 
 // 256 bits from the kernel.
 [[nodiscard]] SecretKey random_seed();
+// From the kernel, which reseeds itself if its virtual machine is restored from a snapshot.
+[[nodiscard]] std::uint64_t fresh_random();
 
 // A client over UDP: fills in the seed, for messages the node's name, and what describes the
 // client.

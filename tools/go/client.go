@@ -62,7 +62,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 	c.core = newCore(&environment{
 		termNs: int64(config.Term), lockDelayMs: uint32(config.LockDelay.Milliseconds()), drift: localDrift,
 		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
-		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: bufferedRandom(),
+		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: randomBytes,
 		namespace: config.Namespace, requestSlotsMax: waitSlotsMax, resumeWithinNs: int64(config.ResumeWithin),
 	})
 	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never }) }), never

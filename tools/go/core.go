@@ -34,15 +34,35 @@ type environment struct {
 	requestSlotsMax uint8   // a busy session asks for these; at most waitSlotsMax, so that each can take a wait
 	drift           float64 // bounds the rate error of the local clock
 	servers         []netip.AddrPort
-	key             func() clientKey // asked for each new session, since a key file may change
-	random          func(count int) []byte
-	identity        []byte // by these 8 random bytes nodes know that sessions belong to one client
+	key             func() clientKey       // asked for each new session, since a key file may change
+	random          func(count int) []byte // from the kernel at each call, so that two copies of the process differ
+	identity        []byte                 // by these 8 random bytes nodes know that sessions belong to one client
 
 	nowNs     int64 // a local clock that never steps
 	datagrams []datagram
+
+	nonces   []byte // drawn ahead, because a datagram must not cost a system call
+	salt     uint64
+	saltedNs int64
 }
 
-func (e *environment) nonce() uint64 { return le.Uint64(e.random(8)) }
+func (e *environment) nonce() uint64 {
+	if len(e.nonces) == 0 {
+		e.nonces = e.random(512)
+	}
+	nonce := le.Uint64(e.nonces)
+	e.nonces = e.nonces[8:]
+	return nonce ^ e.salt
+}
+
+// drawSalt returns bits that a copy of this process does not have. Later nonces depend on them. They cost a system
+// call, so the requests of one instant share them.
+func (e *environment) drawSalt() uint32 {
+	if e.salt == 0 || e.saltedNs != e.nowNs {
+		e.salt, e.saltedNs = le.Uint64(e.random(8)), e.nowNs
+	}
+	return uint32(e.salt)
+}
 
 func (e *environment) resumeRoot() uint8 {
 	return uint8(math.Ceil(math.Sqrt(float64(e.resumeWithinNs) / float64(resumeUnitMs*ms))))
@@ -68,6 +88,8 @@ type core struct {
 	locking    *locking
 	successors ordered[netip.AddrPort] // of a failed owner: they wait for this client's reclaims
 	isClosing  bool
+
+	hasUsedIdentity bool
 }
 
 func newCore(env *environment) *core {
@@ -132,6 +154,7 @@ func (c *core) step() int64 {
 	k.holds.step()
 	k.operations.step()
 	c.tellSuccessors()
+	c.changeIdentityIfFree()
 	return least(k.early.step(), c.router.step(), c.send(), k.holds.wakeNs(), k.operations.wakeNs())
 }
 
@@ -154,6 +177,22 @@ func (c *core) isClosed() bool {
 		}
 	}
 	return c.isClosing
+}
+
+// changeIdentityIfFree: copies of a process must not stay one incarnation, or the death of one would free the other's
+// locks. A copy cannot tell that it is one, but it has lost its sessions.
+func (c *core) changeIdentityIfFree() {
+	isInUse := c.holdsLocks()
+	for _, l := range c.router.links {
+		isInUse = isInUse || (l.session != nil && !l.session.isDoubted)
+	}
+	if c.hasUsedIdentity && !isInUse {
+		c.env.identity = c.env.random(8)
+		for _, l := range c.router.links {
+			l.opening = nil
+		}
+	}
+	c.hasUsedIdentity = isInUse
 }
 
 // tellSuccessors: docs/protocol.md, "Reclaim complete".

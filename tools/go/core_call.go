@@ -36,6 +36,7 @@ type call struct {
 	place          uint64 // where the node has parked it
 	evictions      uint32 // the node's count at that time
 	startedNs      int64
+	isConfirmed    bool // a reply has shown that the node has this request, and not that of a copy
 	isCancelled    bool
 	awaitsCancel   bool     // its final answer counts only after that of its cancel
 	queuedNs       int64    // when the node queued it, by the node's clock

@@ -159,7 +159,11 @@ func (s *holds) sessionEnded(ended *session) {
 	}
 	s.attachments = without(s.attachments, a)
 	for _, h := range s.loose.all() {
-		if h.place.session == ended {
+		if h.place.session == ended && ended.isShared {
+			if s.end(h); h.onLoss != nil {
+				h.onLoss()
+			}
+		} else if h.place.session == ended {
 			h.looseNs, s.dueNs = least(h.looseNs, ended.lease.untilNs), 0
 		}
 	}

@@ -162,7 +162,7 @@ func (l *link) takeOpening(s *session, refusal error) {
 		l.mayOpenNs = nowNs + delayNs
 	case s == nil:
 		return
-	case l.session != nil && l.session.epoch == s.epoch:
+	case l.session != nil && l.session.epoch == s.epoch && l.listener.holdsLocks():
 		l.mayOpenNs = nowNs + l.env.hurried(refusedMaxNs) // no restart: an unsigned error must cost no lock
 	default:
 		if l.session != nil {

@@ -23,6 +23,7 @@ type opening struct {
 }
 
 func newOpening(env *environment, key clientKey) *opening {
+	env.drawSalt()
 	o := &opening{env: env, key: key, sentNs: map[uint64]int64{}}
 	o.record = openRequest{op: opOpen, flags: flagHearsLosses, slots: env.requestSlots, lockDelayMs: env.lockDelayMs,
 		termNs: env.termNs, namespaceID: env.namespace, resumeRoot: env.resumeRoot()}

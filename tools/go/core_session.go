@@ -33,6 +33,7 @@ type session struct {
 	calls           []*call // in flight
 	slots           []*call
 	isDoubted       bool                    // an unsigned error says that the node does not know the session
+	isShared        bool                    // a copy of this process has used the session, and keeps its locks
 	askedNs         int64                   // of the first datagram since the last answer
 	sequences       [256]uint32             // by request slot; at noSlot, the number of the last keep_for
 	sent            map[uint64]transmission // by nonce
@@ -65,7 +66,9 @@ func (s *session) start(c *call, r *request, slot uint8) {
 		c.sequence = s.sequences[noSlot]
 	}
 	r.op, r.slot, r.sequence, c.startedNs = c.op, slot, c.sequence, s.env.nowNs
-	c.records = r.encode()
+	if c.records, c.isConfirmed = r.encode(), false; mayWait(c.op) || c.op == opRenew {
+		r.addSalt(c.records, s.env.drawSalt())
+	}
 }
 
 func (s *session) finish(c *call) {
@@ -89,7 +92,15 @@ func (s *session) cancel(c *call, dueNs int64) {
 		prepare: fixed(with(cancelRequest{otherSlot: c.slot, otherSequence: uint64(c.sequence)}))})
 }
 
-func (s *session) close() { s.ownCalls = []*call{{op: opClose, prepare: fixed(request{})}} }
+// close prefers the request slot of the next acquire. If a copy of this process has used that, the node refuses.
+func (s *session) close() {
+	closing := &call{op: opClose, prepare: fixed(request{})}
+	if s.ownCalls = nil; s.freeSlot() != ownSlot {
+		s.start(closing, closing.prepare(), s.freeSlot())
+	} else {
+		s.ownCalls = []*call{closing}
+	}
+}
 
 // send sends what is due, and returns when to call again.
 func (s *session) send(to netip.AddrPort) int64 {
@@ -180,8 +191,12 @@ func (s *session) receive(h header, in []byte, pass func(*call, reply)) {
 			s.renewNow()
 		} else if h.kind == kindPush && r.slot == noSlot {
 			pass(nil, r)
-		} else if c := s.callOf(r, sent.calls, i); c != nil && s.take(c, r, h.timeNs) {
-			pass(c, r)
+		} else if c := s.callOf(r, sent.calls, i); c != nil {
+			if c.isConfirmed = c.isConfirmed || h.kind == kindReply; mayWait(c.op) && !c.isConfirmed && !c.isCancelled {
+				c.dueNs = 0
+			} else if s.take(c, r, h.timeNs) {
+				pass(c, r)
+			}
 		}
 	}
 }
@@ -211,7 +226,7 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 	case r.status == statusParked:
 		c.queuedNs = firstOf(c.queuedNs, nodeNs)
 	case c.op == opClose || r.status == statusNoSession || r.status == statusSessionEnded || outOfStep:
-		s.lease.untilNs = least(s.lease.untilNs, s.env.nowNs)
+		s.lease.untilNs, s.isShared = least(s.lease.untilNs, s.env.nowNs), outOfStep
 		return false
 	case r.status == statusOK && (c.op == opRenew || c.op == opReclaim || mayWait(c.op)):
 		s.lease.extend(r.leaseEndNs)

@@ -107,22 +107,6 @@ func digest(size int, key []byte, parts ...[]byte) []byte {
 	return hash.Sum(nil)
 }
 
-// bufferedRandom returns a source of random bytes for one goroutine at a time. Each datagram needs a nonce, which must
-// not cost a system call.
-func bufferedRandom() func(count int) []byte {
-	var unused []byte
-	return func(count int) (out []byte) {
-		if count > 8 { // a key must not stay in memory with other bytes
-			return randomBytes(count)
-		}
-		if len(unused) < count {
-			unused = randomBytes(512)
-		}
-		out, unused = unused[:count:count], unused[count:]
-		return out
-	}
-}
-
 func randomBytes(count int) []byte {
 	out := make([]byte, count)
 	if _, err := rand.Read(out); err != nil {

@@ -111,6 +111,24 @@ func (r request) encode() []byte {
 	return out
 }
 
+// addSalt changes the encoded request, so that the same request of a copy of this process does not pass as a repeat.
+// docs/protocol.md, "Copies of a client".
+func (r *request) addSalt(record []byte, salt uint32) {
+	switch flags, timeNs := record[1], le.Uint64(record[24:]); {
+	case r.op == opRenew || r.op == opAcquireGroup:
+		if le.PutUint16(record[14:], uint16(salt)); flags&flagNamesInKey == 0 {
+			le.PutUint32(record[32:], salt)
+		}
+	case r.mode != modeSemaphore:
+		le.PutUint32(record[12:], salt)
+	case r.op != opAcquire || flags&flagFromPlace != 0:
+	case timeNs != 0:
+		le.PutUint64(record[24:], timeNs^uint64(salt%1024))
+	default:
+		le.PutUint64(record[24:], -uint64(salt))
+	}
+}
+
 // A reply has the fields of any reply, and those of a grant. The fields of other replies are decoded from its record.
 type reply struct {
 	grant

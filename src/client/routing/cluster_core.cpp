@@ -122,6 +122,9 @@ void ClusterCore::collect(Link& link, const LocalTime& now) {
   if (link.core().has_locks_to_pass_on()) reclaims_.collect_locks(link, now);
   Event event;
   while (link.drain().next_event(event)) {
+    if (event.kind == EventKind::kOpened) has_used_life_ = true;
+    if (event.kind == EventKind::kLost || event.kind == EventKind::kNodeHint)
+      change_life_if_free(now);
     if (event.kind == EventKind::kRevoked || event.locks != 0) reclaims_.note_loss();
     if (event.kind == EventKind::kReclaimed && reclaims_.postpones_reclaimed()) continue;
     if (event.kind == EventKind::kResumed) reclaims_.note_resumed(event.token);
@@ -137,6 +140,18 @@ void ClusterCore::collect(Link& link, const LocalTime& now) {
     }
     events_.push_back(event);
   }
+}
+
+// Copies of a process must not stay one incarnation: the death of one would free the other's locks.
+// A copy cannot tell that it is one, but it has lost its sessions.
+void ClusterCore::change_life_if_free(const LocalTime& now) {
+  const auto is_trusted = [](const auto& link) { return link->core().is_trusted(); };
+  if (!has_used_life_ || !options_.fresh_random || locks_held() != 0 ||
+      std::ranges::any_of(router_.links(), is_trusted))
+    return;
+  has_used_life_ = false;
+  options_.life = options_.fresh_random();
+  for (const auto& link : router_.links()) link->touch().set_life(options_.life, now);
 }
 
 void ClusterCore::apply_map(const LocalTime& now) {

@@ -118,14 +118,16 @@ class ClusterCore {
                                              Endpoint& to);
   void collect(const LocalTime& now);
   void collect(Link& link, const LocalTime& now);
+  void change_life_if_free(const LocalTime& now);
   void apply_map(const LocalTime& now);
 
-  const SessionOptions options_;
+  SessionOptions options_;
   BlockCache memory_;
   std::deque<Event> events_;
   Router router_;
   Reclaims reclaims_{options_, router_, events_};
   Operations operations_{options_, router_, reclaims_, memory_};
+  bool has_used_life_ = false;
   bool told_open_ = false;
   bool told_closed_ = false;
 };

@@ -75,6 +75,7 @@ struct PlainFlight {
   Nanoseconds last_sent_ns = kLongAgo;
   Nanoseconds next_send_ns = 0;
   Nanoseconds give_up_ns = kNever;
+  std::uint32_t salt = 0;  // see store_salted()
   std::uint32_t times_sent = 0;
   std::uint32_t tries = 0;  // counted since the node was last heard after a silence
   std::uint64_t place = 0;  // where it was parked before; 0 = nowhere

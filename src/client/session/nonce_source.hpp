@@ -16,6 +16,8 @@ class NonceSource {
   explicit NonceSource(const SecretKey& seed)
       : seed_(seed), jitter_(static_cast<std::uint32_t>(next())) {}
 
+  // Changes all later numbers.
+  void stir(std::uint64_t fresh) { counter_ += fresh; }
   [[nodiscard]] wire::Bytes16 next_bytes() {
     ++counter_;
     std::uint8_t message[sizeof(counter_)];

@@ -108,6 +108,13 @@ SessionFate Receiver::receive(const std::uint8_t* record, std::size_t records, O
   if (records > 1) held_.expect_grant(wire::view<wire::Reply>(record + wire::kRecordBytes).token);
   Flight* flight = flight_of(reply);
   if (flight == nullptr) return kGoesOn;
+  // Until the node has answered one of this process's datagrams, the request that it knows under
+  // this number may be that of a copy.
+  if (expected == 0 && flight->state == FlightState::kAsked && is_salted(flight->record.op)) {
+    flights_.send_at(*flight, now.local_ns);
+    return kGoesOn;
+  }
+  if (expected == 0 && reply.status == wire::Status::kFalseRepeat) return kGoesOn;
   if (reply.status != wire::Status::kParked) locking_.early().note_token(reply.token);
   if (reply.op == wire::Op::kAcquireGroup && reply.status == wire::Status::kOk) {
     if (records < 1 + wire::more_records(flight->group.size())) return kGoesOn;
@@ -159,10 +166,11 @@ SessionFate Receiver::settle(Flight& flight, const wire::Reply& reply, const Loc
       return kGoesOn;
     case wire::Status::kNoSession:
     case wire::Status::kSessionEnded:
+      return kEnds;
     case wire::Status::kStaleSequence:
     case wire::Status::kMisordered:
     case wire::Status::kFalseRepeat:
-      return kEnds;  // the node's record of this session differs from the client's
+      return kIsShared;  // the node's record of this session differs from the client's
     default:
       lease_.note_map(reply.map_version);
       if (flight.record.op == wire::Op::kClose) return kEnds;

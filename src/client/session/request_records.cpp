@@ -179,6 +179,24 @@ bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& fl
   return true;
 }
 
+void store_salted(std::uint8_t* out, const Flight& flight) {
+  constexpr std::size_t kUnusedAt = 12;
+  constexpr std::size_t kTimeAt = 24;
+  const wire::Request& record = flight.record;
+  wire::store(out, record);
+  if (flight.salt == 0) return;
+  if (record.op == wire::Op::kRenew || record.op == wire::Op::kAcquireGroup) {
+    wire::store(out + kUnusedAt + 2, static_cast<std::uint16_t>(flight.salt));
+    if ((record.flags & wire::kNamesInKey) == 0) wire::store(out + wire::kKeyOffset, flight.salt);
+  } else if (record.mode != wire::Mode::kSemaphore) {
+    wire::store(out + kUnusedAt, flight.salt);
+  } else if (record.op == wire::Op::kAcquire && (record.flags & wire::kFromPlace) == 0) {
+    const auto time_ns = wire::load<Nanoseconds>(out + kTimeAt);
+    wire::store(out + kTimeAt,
+                time_ns != 0 ? time_ns ^ (flight.salt % 1024) : -Nanoseconds{flight.salt});
+  }
+}
+
 wire::Reply answer_to(const wire::Request& record, wire::Status status) {
   wire::Reply reply;
   reply.op = record.op;

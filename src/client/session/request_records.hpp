@@ -41,5 +41,11 @@ void write_header(std::span<std::uint8_t> out, std::uint64_t signer, std::uint64
 inline bool is_elsewhere(wire::Status status) {
   return status == wire::Status::kWrongOwner || status == wire::Status::kMoving;
 }
+[[nodiscard]] constexpr bool is_salted(wire::Op op) {
+  return wire::may_wait(op) || op == wire::Op::kRenew;
+}
+// Writes the flight's record with its salt, so that the same request of a copy of this process does
+// not pass as a repeat. docs/protocol.md, "Copies of a client".
+void store_salted(std::uint8_t* out, const Flight& flight);
 
 }  // namespace driftlock::client

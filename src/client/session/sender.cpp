@@ -187,6 +187,7 @@ void Sender::mark_sent(Flight& flight, const LocalTime& now) {
     ++session_.counters.repeated;
   } else {
     flight.first_sent_ns = now.local_ns;
+    if (is_salted(flight.record.op)) flight.salt = session_.draw_salt(now);
     const bool acquires =
         flight.record.op == wire::Op::kAcquire || flight.record.op == wire::Op::kAcquireGroup;
     if (acquires && flight.place == 0) {
@@ -247,7 +248,7 @@ std::size_t Sender::write_due(const LocalTime& now, std::span<std::uint8_t> out)
     mark_sent(flight, now);
     const std::size_t at = count++;
     ids[at] = flight.id;
-    wire::store(wire::record(out.data(), at), flight.record);
+    store_salted(wire::record(out.data(), at), flight);
     for (const wire::More& more : flight.more) {
       wire::store(wire::record(out.data(), count++), more);
     }

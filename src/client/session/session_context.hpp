@@ -38,8 +38,9 @@ inline constexpr Nanoseconds kCancelPatienceNs = kSecond;
 
 enum class Phase : std::uint8_t { kIdle, kOpening, kOpen, kClosing };
 
-// Whether the session can go on after an answer or a timeout.
-enum class [[nodiscard]] SessionFate : std::uint8_t{kGoesOn, kEnds};
+// Whether the session can go on after an answer or a timeout. kIsShared: it ends, because a copy of
+// this process has used it.
+enum class [[nodiscard]] SessionFate : std::uint8_t{kGoesOn, kEnds, kIsShared};
 
 struct SessionContext {
   // `shared_memory`: the allocator of completions; if null, the session uses its own.
@@ -56,6 +57,16 @@ struct SessionContext {
   [[nodiscard]] Nanoseconds jittered(Nanoseconds delay_ns) {
     constexpr double kSpread = 0.25;
     return nonces.jittered(delay_ns, kSpread);
+  }
+  // Bits that a copy of this process does not have. Later nonces depend on them. They cost a system
+  // call, so the requests of one instant share them.
+  std::uint32_t draw_salt(const LocalTime& now) {
+    if (options.fresh_random && std::exchange(salted_local_ns, now.local_ns) != now.local_ns) {
+      const std::uint64_t fresh = options.fresh_random();
+      nonces.stir(fresh);
+      salt = static_cast<std::uint32_t>(fresh);
+    }
+    return salt;
   }
   // The delay before a request is repeated, after `tries` earlier repeats.
   [[nodiscard]] Nanoseconds retry_ns(std::uint32_t tries) {
@@ -92,6 +103,8 @@ struct SessionContext {
   std::uint32_t epoch = 0;
   std::uint32_t features = 0;  // of the node
   Nanoseconds heard_local_ns = kLongAgo;
+  std::uint32_t salt = 0;
+  Nanoseconds salted_local_ns = kLongAgo;
 };
 
 }  // namespace driftlock::client

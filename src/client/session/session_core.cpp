@@ -258,8 +258,9 @@ void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const w
   }
   for (std::size_t i = 0; i < header.op_count; ++i) {
     const std::uint8_t* record = wire::record(datagram.data(), i);
-    if (receiver_.receive(record, header.op_count - i, expected_ids[i], is_outdated, now) == kEnds)
-      return lose(now);
+    const SessionFate fate =
+        receiver_.receive(record, header.op_count - i, expected_ids[i], is_outdated, now);
+    if (fate != kGoesOn) return lose(now, fate);
   }
 }
 
@@ -314,7 +315,9 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   session_.channel = *channel;
   const bool has_acquire = opening_.complete(reply, now) && header.op_count > 1;
   begin_session(reply, reclaims, now);
-  if (has_acquire && receiver_.receive(wire::record(datagram.data(), 1), 1, 0, false, now) == kEnds)
+  if (!has_acquire) return;
+  constexpr OperationId kOfThisOpen = ~OperationId{0};
+  if (receiver_.receive(wire::record(datagram.data(), 1), 1, kOfThisOpen, false, now) != kGoesOn)
     lose(now);
 }
 
@@ -362,9 +365,10 @@ void SessionCore::receive_hint(const wire::Header& header, const LocalTime& now)
   if (session_.options.reopen) opening_.start(now);
 }
 
-void SessionCore::lose(const LocalTime& now) {
+void SessionCore::lose(const LocalTime& now, SessionFate fate) {
   const bool closing = session_.phase == Phase::kClosing;
-  if (session_.options.may_resume() && !closing) locking_.return_all(now);
+  // The locks of a shared session stay with the other copy.
+  if (session_.options.may_resume() && !closing && fate != kIsShared) locking_.return_all(now);
   const std::size_t locks = locking_.held().size();
   session_.phase = Phase::kIdle;
   unproven_ = false;

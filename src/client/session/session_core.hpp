@@ -103,6 +103,11 @@ class SessionCore {
   [[nodiscard]] std::size_t adopting() const { return locking_.moves().adopting(); }
   // An open that has long been unanswered is tried again now.
   void hurry(const LocalTime& now) { opening_.hurry(now); }
+  // The incarnation of the sessions that open from now on.
+  void set_life(std::uint64_t life, const LocalTime& now) {
+    session_.options.life = life;
+    opening_.begin_again(now);
+  }
   void renew_now(const LocalTime& now) {
     session_.renewals.hurry(session_.options.retry_min_ns, now);
   }
@@ -156,6 +161,8 @@ class SessionCore {
     return held != nullptr && held->depth == 1;
   }
   [[nodiscard]] bool is_open() const { return session_.is_open(); }
+  // False while errors say that the node does not know the session.
+  [[nodiscard]] bool is_trusted() const { return is_open() && !opening_.is_active(); }
   [[nodiscard]] bool is_reclaiming() const { return locking_.is_reclaiming(); }
   [[nodiscard]] std::size_t locks_held() const { return locking_.held().size(); }
   [[nodiscard]] bool is_closed() const { return session_.phase == Phase::kIdle; }
@@ -185,7 +192,7 @@ class SessionCore {
   void begin_session(const wire::OpenReply& reply, bool reclaims, const LocalTime& now);
   [[nodiscard]] bool holds_by_lease() const { return is_open() && locks_held() != 0; }
   void announce(HolderState state);
-  void lose(const LocalTime& now);
+  void lose(const LocalTime& now, SessionFate fate = SessionFate::kEnds);
 
   SessionContext session_;
   Locking locking_{session_};

@@ -33,6 +33,7 @@ void Opening::start(const LocalTime& now) {
 
 void Opening::begin_attempt(const LocalTime& now) {
   drop_pass(now);
+  session_.draw_salt(now);
   handshake_ = Handshake(options_, session_.nonces);
   session_.sent.forget_opens();
 }
@@ -130,7 +131,7 @@ std::size_t Opening::show_pass(wire::OpenRequest& request, std::span<std::uint8_
   if (acquire == nullptr) return 1;
   DRIFTLOCK_ASSERT_IN_TESTS(!flights_.any([&](const Flight& each) { return &each != acquire; }));
   sender_.mark_sent(*acquire, now);
-  wire::store(wire::record(out.data(), 1), acquire->record);
+  store_salted(wire::record(out.data(), 1), *acquire);
   return 2;
 }
 

@@ -30,6 +30,11 @@ class Opening {
     begin_attempt(now);
     next_send_ns_ = now.local_ns + session_.hurried(options_.retry_max_ns);
   }
+  // Goes on with a new handshake, after a change of the options.
+  void begin_again(const LocalTime& now) {
+    if (is_active_) begin_attempt(now);
+    if (tries_ != 0) hurry(now);
+  }
   // Sends the open again now, without backoff.
   void hurry(const LocalTime& now) {
     if (is_active_) next_send_ns_ = std::min(next_send_ns_, now.local_ns);

@@ -39,6 +39,8 @@ struct SessionOptions {
   // If a lease runs out, its locks are suspended for up to this time instead of lost. It needs
   // `reopen`.
   Nanoseconds resume_within_ns = 0;
+  // Random bits from outside the process's memory, by which two copies of the process differ.
+  std::function<std::uint64_t()> fresh_random;
 
   [[nodiscard]] bool may_resume() const { return resume_within_ns != 0; }
   [[nodiscard]] std::uint8_t slots_at_open() const { return slots != 0 ? slots : 16; }

@@ -13,9 +13,9 @@ inline std::uint32_t wrapped_us(Nanoseconds instant_ns) {
   return us != 0 ? us : 1;
 }
 
-// A client's statement of when it will release.
+// A client's statement of when it will release. A negative number is only salt.
 inline std::uint32_t predicted_us(Nanoseconds release_ns) {
-  return release_ns != 0 ? wrapped_us(release_ns) : 0;
+  return release_ns > 0 ? wrapped_us(release_ns) : 0;
 }
 
 }  // namespace driftlock

@@ -70,7 +70,9 @@ void SimClient::start() {
   trace("starts");
   const SecretKey seed{{random_.next(), random_.next(), random_.next(), random_.next()}};
   if (plan_.core.empty()) {
-    core_ = std::make_unique<LibraryCore>(plan_.session, seed, plan_.servers, plan_.index % 3 == 2);
+    client::SessionOptions options = plan_.session;
+    options.fresh_random = [kernel = Random(seed.words[0], 0)]() mutable { return kernel.next(); };
+    core_ = std::make_unique<LibraryCore>(options, seed, plan_.servers, plan_.index % 3 == 2);
   } else {
     core_ = std::make_unique<PipedCore>(events_, plan_.core, plan_.session,
                                         static_cast<std::uint32_t>(random_.next()), plan_.servers);

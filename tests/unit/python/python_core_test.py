@@ -55,7 +55,10 @@ class Scripted(unittest.TestCase):
                     new.append(request)
         return new
 
-    def answer(self, request, status=Status.OK, node=FIRST, token=TOKEN, version=None, holders=0):
+    def answer(self, request, status=Status.OK, node=FIRST, token=TOKEN, version=None, holders=0, is_confirmed=True):
+        if is_confirmed:  # a reply would have done this
+            for call in filter(None, self.core.router.links[node].session.slots[request.slot:request.slot + 1]):
+                call.is_confirmed = True
         signed = wire.HEADER.pack(b"DLK1", 1, Kind.PUSH, 256, node[1], 0, self.now_ns, 0, 0, 1, 0, 2, 0, 1)
         signed += struct.pack("<BBBxIQqqI56xI", request.op, status, request.slot, request.sequence, token,
                               self.now_ns + TERM_NS, TERM_NS, holders, version or self.core.router.map.version)
@@ -213,6 +216,45 @@ class Moves(Scripted):
         self.move(SECOND)
         self.answer(*self.sent(SECOND), node=SECOND)
         self.assertEqual([each.op for each in self.sent(SECOND)], [Op.RECLAIM_COMPLETE])
+
+
+class Copies(Scripted):
+    def test_the_same_request_of_two_copies_differs(self):
+        plain, permit = Claim((0, b"a"), 0, Mode.EXCLUSIVE), Claim((0, b"a"), 0, Mode.SEMAPHORE, 1, 1)
+        for op, claims in (Op.ACQUIRE, (plain,)), (Op.ACQUIRE, (permit,)), (Op.ACQUIRE_GROUP, (plain,)), (Op.RENEW, ()):
+            records = set()
+            for seed in 1, 2:
+                self.setUp()
+                self.core.context.random = random.Random(seed).randbytes
+                if claims:
+                    self.core.submit(Operation(op, claims, on_done=lambda _: None))
+                self.sent(after_ns=0 if claims else TERM_NS // 2)
+                records |= {call.records for call in self.core.router.links[FIRST].session.calls if call.op == op}
+            self.assertEqual(len(records), 2, (op, claims))
+
+    def test_a_pushed_grant_counts_only_after_a_reply(self):
+        wait = self.ask(wait_ns=NEVER)
+        self.answer(*self.sent(), is_confirmed=False)
+        self.assertFalse(wait.holds)
+
+    def test_the_locks_of_a_shared_session_are_neither_resumed_nor_released(self):
+        self.core.context.settings = Settings(resume_within_ns=30_000 * MS)
+        hold, = self.hold().holds
+        self.answer(*self.sent(after_ns=TERM_NS // 2), Status.FALSE_REPEAT)
+        self.open(FIRST)
+        self.assertTrue(hold.has_ended)
+        self.assertEqual(self.sent(after_ns=100 * MS), [])
+
+    def test_a_close_takes_the_request_slot_of_the_next_acquire(self):
+        self.core.close()
+        self.assertEqual([(each.op, each.slot) for each in self.sent()], [(Op.CLOSE, 1)])
+
+    def test_a_client_without_sessions_becomes_another_incarnation(self):
+        before = self.core.context.identity
+        self.sent()
+        self.assertEqual(self.core.context.identity, before)
+        self.sent(after_ns=2 * TERM_NS)
+        self.assertNotEqual(self.core.context.identity, before)
 
 
 class NodeWithoutSeparateHolds(Scripted):

@@ -36,6 +36,22 @@ def _record_type(op: Op, fields: Fields) -> Any:
     return protocol.RepeatedWaitRequest if "waiting_since_ns" in fields else _RECORDS[op]
 
 
+def salted(records: bytes, salt: bytes) -> bytes:
+    """So that the same request of a copy of this process does not pass as a repeat. `salt` has 4 bytes.
+    docs/protocol.md, "Copies of a client"."""
+    op, flags, _, mode = records[:4]
+    if op in (Op.RENEW, Op.ACQUIRE_GROUP):
+        key_start = records[32:36] if flags & protocol.NAMES_IN_KEY else salt
+        return records[:14] + salt[:2] + records[16:32] + key_start + records[36:]
+    if mode != wire.Mode.SEMAPHORE:
+        return records[:12] + salt + records[16:]
+    if op != Op.ACQUIRE or flags & protocol.FROM_PLACE:
+        return records
+    time_ns, number = int.from_bytes(records[24:32], "little", signed=True), int.from_bytes(salt, "little")
+    time_ns = time_ns ^ number % 1024 if time_ns else -number
+    return records[:24] + time_ns.to_bytes(8, "little", signed=True) + records[32:]
+
+
 def named(name: Name) -> Fields:
     return {"namespace_id": name[0], "key": name[1]}
 
@@ -65,6 +81,7 @@ class Call:
     may_park: bool = False
     place: int = 0  # where the node has parked it
     evictions: int = 0  # the node's count at that time
+    is_confirmed: bool = False  # a reply has shown that the node has this request, and not that of a copy
     is_cancelled: bool = False
     awaits_cancel: bool = False  # its final answer counts only after that of its cancel
     queued_ns: int = 0  # when the node queued it, by the node's clock

@@ -47,7 +47,7 @@ class Context:
     settings: Settings
     servers: list[Endpoint]
     key: Callable[[], ClientKey]  # asked for each new session, since a key file may change
-    random: Callable[[int], bytes]
+    random: Callable[[int], bytes]  # from the kernel at each call, so that two copies of the process differ
     identity: bytes  # 8 random bytes, by which nodes know that sessions belong to one client
     now_ns: int = 0  # a local clock that never steps
     tai_ns: int = 0  # an estimate, for the nodes' statistics

@@ -25,7 +25,7 @@ class Core:
         self._holds, self._operations = self._locking.holds, self._locking.operations
         self._successors: dict[Endpoint, None] = {}  # of a failed owner: they wait for this client's reclaims
         self._audits: dict[Session, Audit] = {}
-        self._is_closing = False
+        self._is_closing = self._has_used_identity = False
 
     def set_time(self, now_ns: int, tai_ns: int) -> None:
         self.context.now_ns, self.context.tai_ns = now_ns, tai_ns
@@ -77,6 +77,7 @@ class Core:
         self._holds.step()
         self._operations.step()
         self._tell_successors()
+        self._change_identity_if_free()
         wake_ns = min(self._locking.early.step(), self.router.step())
         for link in list(self.router.links.values()):
             wake_ns = min(wake_ns, link.send())
@@ -94,6 +95,15 @@ class Core:
 
     def is_idle(self) -> bool:
         return not (self.expects_answers() or any(link.is_busy() for link in self.router.links.values()))
+
+    def _change_identity_if_free(self) -> None:
+        """Copies of a process must not stay one incarnation: the death of one would free the other's locks. A copy
+        cannot tell that it is one, but it has lost its sessions."""
+        if self.holds_locks() or any(link.session and not link.session.is_doubted
+                                     for link in self.router.links.values()):
+            self._has_used_identity = True
+        elif self._has_used_identity:
+            self._has_used_identity, self.context.identity = False, self.context.random(8)
 
     def _tell_successors(self) -> None:
         """docs/protocol.md, "Reclaim complete"."""

@@ -109,6 +109,9 @@ class Holds:
             deadline.until_ns = session.lease.until_ns
 
     def session_ended(self, session: Session) -> None:
+        if session.is_shared:
+            for hold in [each for each in self.by_token.values() if each.place.session is session]:
+                self.end(hold)
         attachment = self._attached.pop(session, Attachment())
         for hold in self.loose:
             if hold.place.session is session:

@@ -32,6 +32,9 @@ class Listener(Protocol):
     def grant_recalled(self, link: "Link", token: int, body: bytes) -> None:
         """The node wants an early grant back."""
 
+    def holds_locks(self) -> bool:
+        """At any node."""
+
 
 class Link:
     def __init__(self, context: Context, address: Endpoint, listener: Listener) -> None:
@@ -145,7 +148,7 @@ class Link:
             self.refusal = outcome
             pause_ns = min(_REFUSED_MIN_NS + (now_ns - self._opening_since_ns) // 8, _REFUSED_MAX_NS)
             self._may_open_ns = now_ns + (hurried(pause_ns) if outcome == Status.NOT_READY else pause_ns)
-        elif self.session and self.session.epoch == outcome.epoch:
+        elif self.session and self.session.epoch == outcome.epoch and self._listener.holds_locks():
             self._may_open_ns = now_ns + hurried(_REFUSED_MAX_NS)  # no restart: an unsigned error must cost no lock
         else:
             if self.session:

@@ -32,8 +32,8 @@ class Opening:
         self.due_ns = context.now_ns
 
     def is_spent(self) -> bool:
-        """Then a new opening follows, with the key that the client has by now."""
-        return len(self._sent_ns) >= _NONCES_KEPT
+        """Then a new opening follows, with the key and the identity that the client has by now."""
+        return len(self._sent_ns) >= _NONCES_KEPT or not self._nonce.startswith(self._context.identity)
 
     def send(self, address: Endpoint) -> None:
         context, settings, nonce = self._context, self._context.settings, self._context.nonce()

@@ -19,9 +19,6 @@ class MapListener(Listener, Protocol):
     def map_changed(self, former: SlotMap) -> None:
         """Router.map is a new one."""
 
-    def holds_locks(self) -> bool:
-        """Whether any lock rests on the map."""
-
 
 class Router:
     def __init__(self, context: Context, listener: MapListener) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from .. import protocol, wire
 from ..addresses import Endpoint
 from ..wire import NO_SLOT, Kind, Op, Reply, Status
-from .call import MAY_WAIT, NEW_WORK, Call, Fields
+from .call import MAY_WAIT, NEW_WORK, Call, Fields, salted
 from .context import MS, NEVER, Context, least_gap_ns
 from .opening import Opened
 
@@ -34,6 +34,7 @@ class Session:
         self.calls: dict[Call, None] = {}  # in flight
         self.slots: list[Call | None] = [None] * opened.reply.slots
         self.is_doubted = False  # an unsigned error says that the node does not know the session
+        self.is_shared = False  # a copy of this process has used the session, and keeps its locks
         self.asked_ns = NEVER  # of the first datagram since the last answer
         self.repairs = 0  # of holds; renewals report them
         self._sequences = [0] * opened.reply.slots
@@ -58,6 +59,8 @@ class Session:
         elif call.op == Op.KEEP_FOR:
             call.sequence = next(self._keep_numbers, 0)
         call.records = call.encode(fields, self.features & protocol.PACKS_GROUPS != 0)
+        if call.op in MAY_WAIT or call.op == Op.RENEW:
+            call.records, call.is_confirmed = salted(call.records, self._context.random(4)), False
 
     def finish(self, call: Call) -> None:
         del self.calls[call]
@@ -80,7 +83,11 @@ class Session:
         self._renew_ns = min(self._renew_ns, at_ns)
 
     def close(self) -> None:
-        self._own_calls.appendleft(Call(Op.CLOSE, dict))
+        """Prefers the request slot of the next acquire. If a copy of this process has used that, the node refuses."""
+        if (slot := self.free_slot()) is not None:
+            self.start(Call(Op.CLOSE, dict), {}, slot)
+        else:
+            self._own_calls.appendleft(Call(Op.CLOSE, dict))
 
     def send(self, address: Endpoint) -> int:
         """Sends what is due. Returns when to call again."""
@@ -145,8 +152,12 @@ class Session:
                 if reply.op == Op.ASK_RENEWAL:
                     self._renew_now()
                 yield None, reply, more
-            elif (call := self._call_of(reply, asked[index:])) and self._take(call, reply, more, header.time_ns):
-                yield call, reply, more
+            elif call := self._call_of(reply, asked[index:]):
+                call.is_confirmed |= header.kind == Kind.REPLY
+                if call.op in MAY_WAIT and not (call.is_confirmed or call.is_cancelled):
+                    call.due_ns = 0
+                elif self._take(call, reply, more, header.time_ns):
+                    yield call, reply, more
 
     def _call_of(self, reply: Reply, asked: list[Call]) -> Call | None:
         if reply.slot == NO_SLOT:
@@ -161,8 +172,8 @@ class Session:
             call.queued_ns = call.queued_ns or node_ns
         if status == Status.QUEUED:
             return True
-        if call.op == Op.CLOSE or status in (Status.NO_SESSION, Status.SESSION_ENDED) or (
-                status in _OUT_OF_STEP and call.op != Op.CANCEL):
+        self.is_shared |= status in _OUT_OF_STEP and call.op != Op.CANCEL
+        if call.op == Op.CLOSE or status in (Status.NO_SESSION, Status.SESSION_ENDED) or self.is_shared:
             self.lease.until_ns = min(self.lease.until_ns, self._context.now_ns)
             return False
         if status == Status.OK and call.op in (Op.RENEW, Op.RECLAIM, *MAY_WAIT):
