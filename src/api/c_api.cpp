@@ -96,6 +96,10 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
     return false;
   }
   if (!is_ours(*owner.client)) return false;
+  if (const auto longest_ns = owner.client->prepare_work(options.grace_ns)) {
+    fail(DRIFTLOCK_INVALID, driftlock::explain_long_grace(options.grace_ns, *longest_ns));
+    return false;
+  }
   operation.op = wire::Op::kAcquire;
   operation.name_lock(owner.client->namespace_id(), {key, key_length});
   operation.mode = static_cast<wire::Mode>(options.mode);

@@ -120,7 +120,7 @@ typedef struct driftlock_lock_options {
   int64_t stands_by;    /* 1: as a candidate in an election; a long wait raises no alert */
   int64_t hold_min_ns;  /* least time from the grant until the lock is free; see driftlock_keep() */
   int64_t resizes;      /* 1: a semaphore that is in use with another size gets permits_max */
-  int64_t grace_ns;     /* for driftlock_lead_with(): the leader's time to stop; 0 = 1 s */
+  int64_t grace_ns;     /* the time that work gets to stop; 0 = 1 s for a leader, else none */
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
@@ -258,7 +258,8 @@ int driftlock_lead_with(driftlock_client* client, const char* key, size_t key_le
 
 /* For a binding that calls work under a lock by itself. Returns 0 if the work must not begin.
  * Otherwise the lock is like a leader's until its release: driftlock_still_held() becomes 0 a grace
- * before another client can get the lock, at a close, and, if `steps_down`, at a node's request. */
+ * before another client can get the lock, at a close, and, if `steps_down`, at a node's request.
+ * State the grace in the acquire's options too, so that the term is long enough by now. */
 int driftlock_work_begin(driftlock_lock* lock, int64_t grace_ns, int steps_down);
 /* The runtime has ended all work of this client by force, so a close need not wait for it. */
 void driftlock_work_abandon(driftlock_client* client);

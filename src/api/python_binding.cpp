@@ -351,6 +351,11 @@ bool driftlock_python1_may_resume(const Handle* handle, int index) {
          client::Standing::kLost;
 }
 
+// The longest grace that fits, if this one does not; else -1.
+std::int64_t driftlock_python1_prepare_work(PythonConnection* connection, std::int64_t grace_ns) {
+  return connection->client->prepare_work(grace_ns).value_or(-1);
+}
+
 bool driftlock_python1_begin_work(const Handle* handle, int index, std::int64_t grace_ns) {
   Hold& hold = (*handle->call)->holds[index];
   if (const auto alive = (*handle->call)->client.lock())

@@ -115,6 +115,7 @@ std::size_t call_pairs(void (*call)(Client&, Operations&)) {
   ClientOptions options;
   options.session.client_id = 1;
   options.session.client_key = bench::kClientKey;
+  options.session.fresh_random = [bits = std::uint64_t{0}]() mutable { return ++bits; };
   auto owned = std::make_unique<InstantTransport>();
   InstantTransport& transport = *owned;
   const std::unique_ptr<Client> client =

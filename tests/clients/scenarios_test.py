@@ -104,6 +104,22 @@ def cut_off_leader_gets_its_grace(cell):
     cell.succeed()
 
 
+def short_term_keeps_the_grace(cell):
+    cell.open(term=1500)
+    cell.lead(step=2000, grace=5000)
+    cell.path.is_cut = True
+    cell.succeed()
+
+
+def grace_beyond_any_term(cell):
+    """The command kills its job in time anyway, so it only warns."""
+    cell.open()
+    cell.worker.say("lead", cell.who, cell.lock, 0, 3 * LONG, 0, 0)
+    is_command = cell.worker.client == "command"
+    cell.expect("begin" if is_command else "over")
+    assert is_command or not cell.journal.count(cell.who, "begin")
+
+
 def leader_outlasts_an_outage(cell):
     """A plain lock outlasts 12 s. With the usual renewal after 6 s, this leader would be told 7 s into the cut."""
     cell.open(term=18_000)
@@ -155,7 +171,7 @@ def close_ends_a_suspension(cell):
 
 
 def close_gives_the_whole_grace(cell):
-    """The step is longer than the lease and than the client's timeout."""
+    """The step is longer than the usual term and than the client's timeout."""
     cell.open(timeout=0)
     cell.lead(step=6000, grace=LONG)
     cell.close()
@@ -198,7 +214,7 @@ def revoked_leader_competes_again(cell):
 def agent_replaces_a_killed_leader(cell):
     cell.use_own_process("env", f"DRIFTLOCK_AGENT={cell.service.folder}/agent/socket")
     cell.open(term=0 if cell.worker.client in OTHER_SYSTEMS else LONG)
-    cell.lead(step=0, grace=LONG)
+    cell.lead(step=0, grace=0 if cell.worker.client in OTHER_SYSTEMS else LONG)
     cell.journal.add(cell.who, "killed")
     cell.worker.kill()
     cell.succeed()
@@ -257,10 +273,10 @@ def namespace_in_code_wins(cell):
 # The scenarios of one round run at once. Those that start processes do not run beside those that race with a lease.
 ROUNDS = ((agent_replaces_a_killed_leader, namespace_in_code_wins),
           (revoked_leader_competes_again, wait_ends_by_its_limit, leader_closes_its_client,
-           close_ends_a_wait_in_an_outage),
+           close_ends_a_wait_in_an_outage, grace_beyond_any_term),
           (wait_covers_a_full_table, wait_covers_a_silent_node, wait_covers_a_lost_lease),
           (cut_off_leader_stops_in_time, cut_off_leader_gets_its_grace, leader_outlasts_an_outage,
-           close_gives_the_whole_grace, close_has_a_limit, grace_follows_the_longest_hold))
+           short_term_keeps_the_grace, close_gives_the_whole_grace, close_has_a_limit, grace_follows_the_longest_hold))
 
 
 def case_table(service):
@@ -276,7 +292,7 @@ def play_rounds(service, rounds, **settings):
     for client in clients:
         program(client)
     # A predictor that acts would ask for renewals, and so hide a leader that renews too late.
-    service.start(lease__term_max_ms=LONG, predict__mode="shadow", **settings)
+    service.start(lease__term_max_ms=2 * LONG, predict__mode="shadow", **settings)
     service.start_agent()
     os.environ.update(DRIFTLOCK_AGENT="none", DRIFTLOCK_LIBRARY=f"{os.environ['WORK']}/../../hw/libdriftlock.so")
     journal, rival = Journal(service), service.client(term=60, patience=60)

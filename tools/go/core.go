@@ -25,6 +25,8 @@ type datagram struct {
 // An environment is what all parts of a core share: its settings, the time, and its output.
 type environment struct {
 	termNs          int64
+	addedTermNs     int64 // the part of termNs that is for a grace; renewals are timed by the rest
+	hasChangedTerm  bool  // so renewals state it
 	resumeWithinNs  int64
 	lockDelayMs     uint32
 	namespace       uint16
@@ -64,6 +66,13 @@ func (e *environment) drawSalt() uint32 {
 	return uint32(e.salt)
 }
 
+func (e *environment) plainTermNs(grantedNs int64) int64 {
+	if e.addedTermNs == 0 {
+		return grantedNs
+	}
+	return least(grantedNs, e.termNs-e.addedTermNs)
+}
+
 func (e *environment) resumeRoot() uint8 {
 	return uint8(math.Ceil(math.Sqrt(float64(e.resumeWithinNs) / float64(resumeUnitMs*ms))))
 }
@@ -78,7 +87,7 @@ func (e *environment) hurried(delayNs int64) int64 {
 	if e.resumeWithinNs == 0 {
 		return delayNs
 	}
-	return least(delayNs, greater(firstOf(e.termNs, never)/5, 2*ms), 100*ms)
+	return least(delayNs, greater(e.plainTermNs(firstOf(e.termNs, never))/5, 2*ms), 100*ms)
 }
 
 // A core is used in turns. Each starts with setTime and ends with step; then the caller sends env.datagrams.
@@ -87,6 +96,7 @@ type core struct {
 	router     *router
 	locking    *locking
 	successors ordered[netip.AddrPort] // of a failed owner: they wait for this client's reclaims
+	graceTerm  graceTerm
 	isClosing  bool
 
 	hasUsedIdentity bool

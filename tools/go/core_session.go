@@ -42,6 +42,7 @@ type session struct {
 	ownCalls        []*call
 	heardLoss       uint64 // a token; the next renewal acknowledges it
 	renewNs         int64
+	renewedNs       int64 // when the last successful renewal was first sent
 	slotsWanted     uint8 // 0 until all request slots have been in use
 	audit           audit
 }
@@ -142,7 +143,11 @@ func (s *session) fillOwnSlot() int64 {
 	case s.slots[ownSlot] != nil:
 	case s.renewNs <= s.env.nowNs:
 		s.renewNs = never
-		renewal := with(renewRequest{heardLoss: s.heardLoss, slots: s.slotsWanted, repairs: s.audit.takeRepairs()})
+		fields := renewRequest{heardLoss: s.heardLoss, slots: s.slotsWanted, repairs: s.audit.takeRepairs()}
+		if s.env.hasChangedTerm {
+			fields.termNs = uint64(s.env.termNs)
+		}
+		renewal := with(fields)
 		s.start(&call{op: opRenew}, &renewal, ownSlot)
 	case len(s.ownCalls) > 0:
 		s.start(s.ownCalls[0], s.ownCalls[0].prepare(), ownSlot)
@@ -157,7 +162,7 @@ func (s *session) transmit(to netip.AddrPort, calls []*call) {
 	nowNs, nonce, records := s.env.nowNs, s.env.nonce(), make([]byte, 0, datagramMax)
 	for _, c := range calls {
 		records = append(records, c.records...)
-		c.dueNs = nowNs + least(c.retryNs, greater(s.termNs/10, s.leastGapNs()))*int64(384+nonce%256)/512
+		c.dueNs = nowNs + least(c.retryNs, greater(s.plainTermNs()/10, s.leastGapNs()))*int64(384+nonce%256)/512
 		c.retryNs = least(2*c.retryNs, lastRetryNs)
 	}
 	delete(s.sent, s.nonces[s.nextNonce])
@@ -235,7 +240,9 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 		s.cancel(c, 0) // the group was granted, and a part has moved: a cancel frees the rest
 	}
 	if c.noteGrants(r); c.op == opRenew {
-		s.takeRenewal(r)
+		if s.takeRenewal(r); r.status == statusOK {
+			s.renewedNs = c.startedNs
+		}
 	}
 	if !c.awaitsCancel {
 		s.finish(c)
@@ -260,11 +267,13 @@ func (s *session) takeRenewal(r reply) {
 }
 
 func (s *session) nextRenewal(part int64) int64 {
-	return s.env.nowNs + greater(least(s.termNs, s.lease.untilNs-s.env.nowNs)/part, s.leastGapNs())
+	return s.env.nowNs + greater((least(s.termNs, s.lease.untilNs-s.env.nowNs)-s.env.addedTermNs)/part, s.leastGapNs())
 }
 
+func (s *session) plainTermNs() int64 { return s.env.plainTermNs(s.termNs) }
+
 // leastGapNs is the least time between two renewals, or two repeats of a request.
-func (s *session) leastGapNs() int64 { return least(greater(s.termNs/5, ms), pauseNs) }
+func (s *session) leastGapNs() int64 { return least(greater(s.plainTermNs()/5, ms), pauseNs) }
 
 func (s *session) renewNow() {
 	if s.renewNs = 0; s.slots[ownSlot] != nil {

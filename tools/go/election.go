@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	stoppedAhead = 100 * time.Millisecond // OnStoppedLeading comes this long before another client can lead
+	stoppedAhead = 100 * time.Millisecond // OnStoppedLeading comes up to this long before another client can lead
 	lastStep     = 300 * time.Millisecond // what OnStartedLeading gets to return if the lock is gone without notice
 )
 
@@ -47,13 +47,16 @@ func (c *Client) Elect(ctx context.Context, name string, callbacks LeaderCallbac
 		}()
 	}
 	for {
+		wanted, _ := c.wishOf(name, options) // insist reports its error
+		if err := c.awaitTerm(wanted.grace, nil); err != nil {
+			return err
+		}
 		lock, err := c.insist(ctx, name, append([]Option{StandBy()}, options...))
 		if ctx.Err() == nil && err != nil {
 			return err
 		} else if err != nil {
 			return ctx.Err()
 		}
-		wanted, _ := c.wishOf(name, options)
 		c.lead(ctx, lock, callbacks, wanted.grace)
 	}
 }
@@ -115,8 +118,8 @@ func (c *Client) serveTerm(ctx context.Context, lock *Lock, callbacks LeaderCall
 
 // awaitGrace waits until the work has returned, its grace is over, or its lock is about to end.
 func awaitGrace(w *work, returned <-chan struct{}) {
-	endNs := after(localNs(), w.graceNs)
-	leftNs := func() int64 { return least(endNs-localNs(), int64(w.timeLeft()-stoppedAhead), int64(stoppedAhead)) }
+	endNs, aheadNs := after(localNs(), w.graceNs), w.noticeNs-w.graceNs
+	leftNs := func() int64 { return least(endNs-localNs(), int64(w.timeLeft())-aheadNs, int64(stoppedAhead)) }
 	waitNs := leftNs()
 	if w.timeLeft() <= 0 {
 		waitNs = least(w.graceNs, int64(lastStep))

@@ -88,7 +88,7 @@ func TestElectionHandsOverOnlyAfterTheLeaderHasReturned(t *testing.T) {
 				},
 				OnStoppedLeading: func() { events <- who + " has stopped" },
 				OnNewLeader:      onNewLeader,
-			}, Grace(time.Minute))
+			}, Grace(50*time.Second))
 		}()
 		return func() { cancel(); equal(t, <-ended, context.Canceled) }
 	}

@@ -10,10 +10,13 @@ import (
 	"time"
 )
 
-const defaultGrace = time.Second
+const (
+	defaultGrace = time.Second
+	lastAnswerNs = 750 * ms // a node may hold a lease back for 500 ms, until it is on disk
+)
 
-// Grace is the time that a leader of Elect gets to stop; one second by default. If renewals go unanswered, the leader
-// gets a third of the lease term at most.
+// Grace is the time that a leader of Elect gets to stop; one second by default. If it exceeds a third of the lease
+// term, the client lengthens its term by the difference. Elect fails if the node does not grant that term.
 func Grace(grace time.Duration) Option {
 	return func(w *wish) error {
 		if w.grace = grace; grace < 0 {
@@ -32,16 +35,46 @@ type work struct {
 	ended             chan struct{}
 }
 
+// noticeOf is the time between the order to stop and the end of the lease. It leaves time for OnStoppedLeading.
+func noticeOf(graceNs int64) int64 { return after(graceNs, least(graceNs/10, int64(stoppedAhead))) }
+
+// awaitTerm lengthens the term if the grace needs that. It waits briefly for the node's answer or, if there is a lock,
+// until its lease has the grace left.
+func (c *Client) awaitTerm(grace time.Duration, lock *Lock) (err error) {
+	noticeNs := noticeOf(int64(grace))
+	for endNs := localNs() + lastAnswerNs; localNs() < endNs && !c.isClosed.Load(); time.Sleep(time.Millisecond) {
+		var fits, isKnown bool
+		c.turn(func() {
+			if fits, isKnown = c.core.fitGrace(noticeNs); isKnown && !fits {
+				longestNs := c.core.graceTerm.longestGraceNs
+				err = fmt.Errorf("driftlock: a grace of %v does not fit the longest lease that the node grants: ask for at "+
+					"most %d ms, or raise the node's lease.term_max_ms", grace, (2*longestNs-noticeOf(longestNs))/ms)
+			} else if lock != nil && c.core.env.addedTermNs != 0 {
+				isKnown = lock.hold.hasEnded || lock.hold.untilNs()-c.core.env.nowNs > noticeNs
+			}
+		})
+		if isKnown {
+			break
+		}
+	}
+	return err
+}
+
 // beginWork returns nil if the work must not begin.
 func (c *Client) beginWork(lock *Lock, grace time.Duration, tellToStop func()) (begun *work) {
+	if c.awaitTerm(grace, lock) != nil {
+		return nil
+	}
 	c.turn(func() {
 		session := lock.hold.place.session
-		w := &work{lock: lock, graceNs: int64(grace), noticeNs: least(int64(grace), session.termNs/3),
+		w := &work{lock: lock, graceNs: int64(grace), noticeNs: noticeOf(int64(grace)),
 			tellToStop: tellToStop, ended: make(chan struct{})}
 		// Renewals come earlier by the notice, so that the work outlasts the same outage as a plain lock.
-		w.renewalGapNs = greater(greater(session.termNs/3-w.noticeNs, session.termNs/20), session.leastGapNs())
+		termNs := session.plainTermNs()
+		w.renewalGapNs = greater(greater(termNs/3-w.noticeNs, termNs/20), session.leastGapNs())
 		if !c.isClosed.Load() && c.core.env.nowNs < w.stopNs() {
 			begun, c.working, lock.graceNs, session.renewNs = w, append(c.working, w), w.graceNs, 0
+			c.core.keepTermFor(w.noticeNs)
 		}
 	})
 	return begun

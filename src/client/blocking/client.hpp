@@ -26,6 +26,7 @@
 #include "src/base/result.hpp"
 #include "src/client/blocking/callers.hpp"
 #include "src/client/blocking/condition.hpp"
+#include "src/client/blocking/grace_term.hpp"
 #include "src/client/blocking/pacing.hpp"
 #include "src/client/blocking/receive_buffers.hpp"
 #include "src/client/blocking/thread_holds.hpp"
@@ -36,6 +37,8 @@
 namespace driftlock {
 
 class Client;
+
+[[nodiscard]] std::string explain_long_grace(Nanoseconds grace_ns, Nanoseconds longest_ns);
 
 struct ClientOptions {
   client::SessionOptions session;
@@ -221,6 +224,10 @@ class Client {
   [[nodiscard]] bool is_closing() const;
   // For a runtime that has ended the threads of all work: close() does not wait for that work.
   void abandon_work();
+  // Call it before the acquire for work with this grace. It lengthens the term if the grace needs
+  // that, and then waits for the node's answer. If the node refuses, it returns the longest grace
+  // that fits; see explain_long_grace().
+  [[nodiscard]] std::optional<Nanoseconds> prepare_work(Nanoseconds grace_ns);
   // For a binding without Lock objects; see Lock::begin_work(). Null if the work must not begin.
   [[nodiscard]] std::shared_ptr<client::Work> begin_work(
       const std::shared_ptr<client::LockView>& view, const client::WorkTerms& terms);
@@ -368,6 +375,7 @@ class Client {
   void call_back(Held& held);
   void wake_thread();
   void stop();
+  client::GraceTerm::Fit await_term(Held& held, Nanoseconds grace_ns, const client::LockView* view);
   void serve_work(const client::LocalTime& now);
 
   client::OperationId start(Held& held, const client::Operation& operation, Callback done);
@@ -402,6 +410,7 @@ class Client {
 
   mutable client::BriefMutex mutex_;  // guards what follows
   client::Condition changed_;
+  client::GraceTerm grace_term_;
   client::ClusterCore core_;
   client::Callers callers_{*transport_};
   IdQueue<Callback> callbacks_;

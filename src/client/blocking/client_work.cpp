@@ -1,19 +1,62 @@
 // Client: work under its locks, and the close that waits for that work.
+#include "src/base/time_text.hpp"
 #include "src/client/blocking/client.hpp"
 
 namespace driftlock {
 
+std::string explain_long_grace(Nanoseconds grace_ns, Nanoseconds longest_ns) {
+  return "a grace of " + (grace_ns >= kNever / 4 ? "any length" : format_duration(grace_ns)) +
+         " does not fit the longest lease that the node grants: ask for at most " +
+         std::to_string(longest_ns / kMillisecond) + " ms, or raise the node's lease.term_max_ms";
+}
+
+// Waits until the node has answered and, if there is a `view`, its lease has the grace left. A node
+// may hold a longer lease back until it is on disk.
+client::GraceTerm::Fit Client::await_term(Held& held, Nanoseconds grace_ns,
+                                          const client::LockView* view) {
+  using Fit = client::GraceTerm::Fit;
+  const Nanoseconds end_ns = local_ns() + client::kLastAnswerNs;
+  const bool may_wait = std::this_thread::get_id() != thread_.get_id();
+  Fit fit = Fit::kUnknown;
+  changed_.wait(held, [&] {
+    if (stopping_ || work_.is_closing() || !core_.primary().is_open()) return true;
+    const client::LocalTime now = clock_->read();
+    const client::SessionCore& session = core_.primary();
+    fit = grace_term_.fit(
+        grace_ns, {session.term_ns(), session.renewed_ns(), session.map_version_seen() != 0},
+        now.local_ns);
+    if (grace_term_.take_change()) {
+      core_.set_term(grace_term_.term_ns(), grace_term_.added_ns(), now);
+      wake_thread();
+    }
+    if (fit == Fit::kTooLong || !may_wait || now.local_ns >= end_ns) return true;
+    if (view == nullptr || !grace_term_.is_added_for(grace_ns)) return fit == Fit::kFits;
+    return view->lost() || saturating_add(view->granted_until_ns(), -now.local_ns) > grace_ns;
+  });
+  return fit;
+}
+
+std::optional<Nanoseconds> Client::prepare_work(Nanoseconds grace_ns) {
+  if (grace_ns == 0 || !is_ours()) return std::nullopt;
+  Held held(mutex_);
+  if (await_term(held, grace_ns, nullptr) != client::GraceTerm::Fit::kTooLong) return std::nullopt;
+  return grace_term_.longest_grace_ns();
+}
+
 std::shared_ptr<client::Work> Client::begin_work(const std::shared_ptr<client::LockView>& view,
                                                  const client::WorkTerms& terms) {
   if (!is_ours()) return nullptr;
-  const Held held(mutex_);
+  Held held(mutex_);
+  if (await_term(held, terms.grace_ns, view.get()) == client::GraceTerm::Fit::kTooLong)
+    return nullptr;
   const Nanoseconds now_ns = local_ns();
   if (work_.is_closing() || view->state(now_ns) == client::HolderState::kLost) return nullptr;
   // In a cluster, the lock's node may give a longer term than the first node.
   const Nanoseconds term_ns =
       std::max(core_.primary().term_ns(), saturating_add(view->granted_until_ns(), -now_ns));
-  auto work = std::make_shared<client::Work>(view, terms, term_ns);
+  auto work = std::make_shared<client::Work>(view, terms, term_ns - grace_term_.added_ns());
   if (work->left_ns(now_ns) == 0) return nullptr;
+  grace_term_.keep_for(terms.grace_ns);
   work_.add(work);
   if (work_.wake_at() < sleeping_until_ns_) wake_thread();
   return work;

@@ -7,10 +7,9 @@ namespace driftlock::client {
 Work::Work(std::shared_ptr<LockView> view, const WorkTerms& terms, Nanoseconds term_ns)
     : view_(std::move(view)),
       terms_(terms),
-      notice_ns_(notice_of(terms.grace_ns, term_ns)),
-      renewal_gap_ns_(notice_ns_ == 0 ? kNever
-                                      : std::max({term_ns / 3 - notice_ns_, term_ns / 20,
-                                                  least_renewal_gap(term_ns)})) {
+      renewal_gap_ns_(terms.grace_ns == 0 ? kNever
+                                          : std::max({term_ns / 3 - terms.grace_ns, term_ns / 20,
+                                                      least_renewal_gap(term_ns)})) {
   const Nanoseconds limit_ns = view_->limit().at_ns();
   if (limit_ns == kNever || terms.grace_ns == 0 || view_->lost()) return;
   const Nanoseconds hold_max_ns = view_->lift_limit();
@@ -23,7 +22,7 @@ Nanoseconds Work::left_ns(Nanoseconds now_ns) {
   const Nanoseconds hold_end_ns =
       limit_ns == kNever ? kNever : saturating_add(limit_ns, -terms_.grace_ns);
   const Nanoseconds end_ns =
-      std::min(hold_end_ns, saturating_add(view_->granted_until_ns(), -notice_ns_));
+      std::min(hold_end_ns, saturating_add(view_->granted_until_ns(), -terms_.grace_ns));
   if (now_ns >= hold_end_ns) view_->mark_overlong();
   if (now_ns >= end_ns || view_->state(now_ns) == HolderState::kLost) is_suspended_ = true;
   if (now_ns >= hold_end_ns || (is_suspended_ && !view_->may_resume()) ||

@@ -1,7 +1,7 @@
 // Work: what a program does under one lock, such as leading. This is the rule of docs/clients.md,
 // "Work under a lock", for the library and all its bindings.
 //
-// Invariant: work is told to stop once, and at least its notice before the lease ends. The client
+// Invariant: work is told to stop once, and at least its grace before the lease ends. The client
 // releases the lock only after the work has ended or has had its whole grace.
 #pragma once
 
@@ -18,15 +18,12 @@ namespace driftlock::client {
 
 inline constexpr Nanoseconds kElectionGraceNs = kSecond;
 
-// The part of the grace that work is sure to get if renewals go unanswered.
-[[nodiscard]] constexpr Nanoseconds notice_of(Nanoseconds grace_ns, Nanoseconds term_ns) {
-  return std::min(grace_ns, term_ns / 3);
-}
+// Time for one late answer, which a node may hold back for 500 ms until the lease is on disk.
+inline constexpr Nanoseconds kLastAnswerNs = 750 * kMillisecond;
 
-// How long an acquire waits for its answer after the end of its wait. A limited wait leaves time
-// for one late answer, which a node may hold back for 500 ms until the lease is on disk.
+// How long an acquire waits for its answer after the end of its wait.
 [[nodiscard]] constexpr Nanoseconds patience_after(Nanoseconds wait_ns, Nanoseconds timeout_ns) {
-  return wait_ns == 0 || wait_ns == kNever ? timeout_ns : std::min(timeout_ns, 750 * kMillisecond);
+  return wait_ns == 0 || wait_ns == kNever ? timeout_ns : std::min(timeout_ns, kLastAnswerNs);
 }
 
 struct WorkTerms {
@@ -38,7 +35,7 @@ struct WorkTerms {
 // Any thread.
 class Work {
  public:
-  // Adds the grace to the lock's longest hold.
+  // Adds the grace to the lock's longest hold. `term_ns`: the plain term; see GraceTerm.
   Work(std::shared_ptr<LockView> view, const WorkTerms& terms, Nanoseconds term_ns);
 
   // The time until the work must stop, without another renewal. Once 0, it stays 0 unless resume()
@@ -50,13 +47,12 @@ class Work {
   void tell_to_stop() { is_told_ = true; }
   [[nodiscard]] const WorkTerms& terms() const { return terms_; }
   [[nodiscard]] LockView& view() const { return *view_; }
-  // Renewals come earlier by the notice, so that the work outlasts the same outage as a plain lock.
+  // Renewals come earlier by the grace, so that the work outlasts the same outage as a plain lock.
   [[nodiscard]] Nanoseconds renewal_gap_ns() const { return renewal_gap_ns_; }
 
  private:
   const std::shared_ptr<LockView> view_;
   const WorkTerms terms_;
-  const Nanoseconds notice_ns_;
   const Nanoseconds renewal_gap_ns_;
   std::atomic<bool> is_told_{false};
   // So that an election does not take work that has returned for this reason to be done.

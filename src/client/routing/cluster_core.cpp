@@ -188,6 +188,12 @@ void ClusterCore::renew_now(const LocalTime& now) {
   }
 }
 
+void ClusterCore::set_term(Nanoseconds term_ns, Nanoseconds added_ns, const LocalTime& now) {
+  options_.term_ns = term_ns;
+  options_.added_term_ns = added_ns;
+  for (const auto& link : router_.links()) link->touch().set_term(term_ns, added_ns, now);
+}
+
 bool ClusterCore::expects_early_pushes() const {
   return options_.take_advances && std::ranges::any_of(router_.links(), [](const auto& link) {
            return link->core().expects_early_pushes();

@@ -101,6 +101,8 @@ class ClusterCore {
   }
   // All endpoints that serve a slot; see Operation::at.
   [[nodiscard]] std::vector<Endpoint> owners() const { return router_.map().endpoints(); }
+  // For all sessions, present and future; see SessionOptions::added_term_ns.
+  void set_term(Nanoseconds term_ns, Nanoseconds added_ns, const LocalTime& now);
   // The session that answers for the client: the first that is open.
   [[nodiscard]] const SessionCore& primary() const { return router_.primary(); }
   [[nodiscard]] SessionCounters counters() const;

@@ -45,9 +45,12 @@ class Renewals {
     constexpr double kSpread = 0.1;
     is_under_way_ = false;
     due_ns_ = last_sent_ns_ = sent_ns;
+    if (is_renewed) renewed_ns_ = sent_ns;
     if (!std::exchange(has_new_loss_, false))
       due_ns_ += nonces_.jittered(lease_.renewal_gap(sent_ns, is_renewed ? 3 : 10), kSpread);
   }
+  // When the last successful renewal was first sent.
+  [[nodiscard]] Nanoseconds renewed_ns() const { return renewed_ns_; }
   // Call after the outbox was cleared, or a dropped renewal would keep request slot 0 reserved.
   void forget_queued() { is_under_way_ = in_flight() != nullptr; }
 
@@ -81,6 +84,7 @@ class Renewals {
   NonceSource& nonces_;
   Nanoseconds due_ns_ = kNever;
   Nanoseconds last_sent_ns_ = 0;
+  Nanoseconds renewed_ns_ = kLongAgo;
   std::uint64_t heard_loss_ = 0;
   std::uint8_t slots_on_offer_ = 0;  // 0 once they are wanted
   std::uint8_t slots_wanted_ = 0;

@@ -204,6 +204,8 @@ void Sender::mark_sent(Flight& flight, const LocalTime& now) {
     } else if (flight.record.op == wire::Op::kRenew) {
       auto& renewal = wire::as<wire::RenewRequest>(flight.record);
       renewal.heard_loss = session_.renewals.heard_loss();
+      if (session_.has_changed_term)
+        renewal.term_ns = static_cast<std::uint64_t>(session_.options.term_ns);
       renewal.slots = session_.renewals.slots_wanted();
       renewal.repairs = locking_.audit().take_repairs();
     } else if (flight.record.op == wire::Op::kKeepFor) {

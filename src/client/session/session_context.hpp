@@ -48,7 +48,9 @@ struct SessionContext {
       : options(std::move(wanted)),
         nonces(seed),
         outcomes(shared_memory != nullptr ? *shared_memory : memory),
-        lease(options.drift_bound, options.resume_within_ns) {}
+        lease(options.drift_bound, options.resume_within_ns) {
+    lease.set_added_term(options.term_ns, options.added_term_ns);
+  }
 
   [[nodiscard]] bool is_open() const { return phase == Phase::kOpen; }
   // Whether the node has this session, as far as the client knows.
@@ -83,7 +85,7 @@ struct SessionContext {
   // A suspended holder must be back soon after an outage, so its client backs off less.
   [[nodiscard]] Nanoseconds hurried(Nanoseconds delay_ns) const {
     if (!options.may_resume()) return delay_ns;
-    const Nanoseconds term_ns = lease.term_ns() != 0 ? lease.term_ns() : kNever;
+    const Nanoseconds term_ns = lease.term_ns() != 0 ? lease.plain_term_ns() : kNever;
     return std::min({delay_ns, term_ns / 5, 100 * kMillisecond});
   }
 
@@ -103,6 +105,7 @@ struct SessionContext {
   std::uint32_t epoch = 0;
   std::uint32_t features = 0;  // of the node
   Nanoseconds heard_local_ns = kLongAgo;
+  bool has_changed_term = false;  // so renewals state it
   std::uint32_t salt = 0;
   Nanoseconds salted_local_ns = kLongAgo;
 };

@@ -108,6 +108,16 @@ class SessionCore {
     session_.options.life = life;
     opening_.begin_again(now);
   }
+  // See SessionOptions::added_term_ns.
+  void set_term(Nanoseconds term_ns, Nanoseconds added_ns, const LocalTime& now) {
+    session_.options.term_ns = term_ns;
+    session_.options.added_term_ns = added_ns;
+    session_.has_changed_term = true;
+    session_.lease.set_added_term(term_ns, added_ns);
+    opening_.begin_again(now);
+    renew_now(now);
+  }
+  [[nodiscard]] Nanoseconds renewed_ns() const { return session_.renewals.renewed_ns(); }
   void renew_now(const LocalTime& now) {
     session_.renewals.hurry(session_.options.retry_min_ns, now);
   }

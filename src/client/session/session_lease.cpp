@@ -14,7 +14,8 @@ void SessionLease::learn(const wire::Reply& reply) {
 
 Nanoseconds SessionLease::renewal_gap(Nanoseconds since_ns, int part) const {
   const Nanoseconds promised = saturating_add(view_->safe_until_ns(), -since_ns);
-  return std::max(std::min(term_ns_, promised) / part, least_renewal_gap(term_ns_));
+  return std::max(saturating_add(std::min(term_ns_, promised), -added_term_ns_) / part,
+                  least_renewal_gap(plain_term_ns()));
 }
 
 void SessionLease::know_map(std::uint32_t version) {
@@ -46,7 +47,8 @@ void SessionLease::extend_view(const LocalTime& now, bool afresh) {
   } else {
     until = std::max(until, view_->safe_until_ns());
   }
-  view_->extend(until, until == kLongAgo ? kLongAgo : until - term_ns_ / 3);
+  const Nanoseconds jeopardy_ns = term_ns_ - plain_term_ns() + plain_term_ns() / 3;
+  view_->extend(until, until == kLongAgo ? kLongAgo : until - jeopardy_ns);
 }
 
 }  // namespace driftlock::client

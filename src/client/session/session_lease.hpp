@@ -43,6 +43,12 @@ class SessionLease {
     stepped_ns_ = kLongAgo;
   }
   void set_term(Nanoseconds term_ns) { term_ns_ = term_ns; }
+  // See SessionOptions::added_term_ns.
+  void set_added_term(Nanoseconds wanted_ns, Nanoseconds added_ns) {
+    plain_term_ns_ = added_ns == 0 ? kNever : wanted_ns - added_ns;
+    added_term_ns_ = added_ns;
+  }
+  [[nodiscard]] Nanoseconds plain_term_ns() const { return std::min(term_ns_, plain_term_ns_); }
   void renew_view() { view_ = std::make_shared<LeaseView>(view_->resume_ns()); }
   void forget_held_back() { held_back_ns_ = kLongAgo; }
 
@@ -103,6 +109,8 @@ class SessionLease {
   std::shared_ptr<LeaseView> view_;
   Nanoseconds end_ns_ = 0;
   Nanoseconds term_ns_ = 0;
+  Nanoseconds plain_term_ns_ = kNever;
+  Nanoseconds added_term_ns_ = 0;
   Nanoseconds stepped_ns_ = kLongAgo;  // local: when this session last saw a step
   int steps_ = 0;                      // of the node's clock, at the last exchange
   bool is_step_counted_ = false;       // that exchange had a new count

@@ -17,7 +17,9 @@ struct SessionOptions {
   std::uint64_t life = 0;  // nonce prefix of all sessions of one client; 0: one per session
   // The most operations under way, 2 to 255, of which one is kept for renewals. 0 = as needed.
   std::uint8_t slots = 0;
-  Nanoseconds term_ns = 0;    // lease term wanted; 0 = the node's default
+  Nanoseconds term_ns = 0;  // lease term wanted; 0 = the node's default
+  // The part of term_ns that was added for a grace. Renewals are timed by the rest.
+  Nanoseconds added_term_ns = 0;
   bool fixed_term = false;    // the node must not adapt the term; requests to renew go unanswered
   double drift_bound = 1e-3;  // local clock's worst rate error, against the node's clock
   std::uint32_t lock_delay_ms = 0;  // extra time for which locks stay taken after an expiry

@@ -67,7 +67,7 @@ client::Operation acquire_of(const HoldSettings& settings) {
   operation.hold_max_ns =
       settings.hold_max_ns == 0
           ? 0
-          : saturating_add(settings.hold_max_ns, std::min(settings.grace_ns, kNever / 2));
+          : saturating_add(settings.hold_max_ns, std::min(settings.grace_ns(), kNever / 2));
   operation.stands_by = settings.lead;
   operation.resizes = settings.resizes;
   operation.patience_ns = client::patience_after(settings.wait_ns, settings.timeout_ns);

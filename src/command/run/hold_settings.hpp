@@ -25,8 +25,8 @@ struct HoldSettings : Settings {
   bool as_lease = false;  // the detached lock is a lease that nobody renews
 
   // For a job.
-  bool lead = false;  // compete for the lock again after losing the lease
-  Nanoseconds grace_ns = kSecond;
+  bool lead = false;                // compete for the lock again after losing the lease
+  Nanoseconds asked_grace_ns = -1;  // negative without --grace
   Nanoseconds hold_max_ns = 0;
   // The signal for the job if a node asks it to step down; 0: none. If unset, `lead` ends its job.
   std::optional<int> step_down_signal;
@@ -34,6 +34,10 @@ struct HoldSettings : Settings {
   enum class Children : std::uint8_t { kWait, kStop, kLeave };
   std::optional<Children> children;
   bool cut_off = false;  // the kernel drops the job's packets once the lease is over
+
+  [[nodiscard]] Nanoseconds grace_ns() const {
+    return asked_grace_ns < 0 ? kSecond : asked_grace_ns;
+  }
 };
 
 void add_lock_options(CommandSyntax& line, HoldSettings& own);

@@ -113,17 +113,27 @@ void wait_out_lock_delay(Client& client, Lock& lock, Nanoseconds delay_ns, Signa
 }
 
 int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettings& settings,
-                  const Front& front, Signals& signals, const Report& report) {
+                  const LeaseTimes& times, const Front& front, Signals& signals,
+                  const Report& report) {
   setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
   note_enclosing_hold(settings, lock.token());
   front.extensions->offer();
-  Supervisor supervisor(settings, front.pid, client, lock, *front.watchdog, report);
+  Supervisor supervisor(settings, times, front.pid, client, lock, *front.watchdog, report);
+  // For work, the library renews earlier, and waits until a lengthened lease has come.
+  const auto work =
+      settings.lead || times.notice_ns > times.term_ns / 3
+          ? client.begin_work(lock.view(), {std::max(times.notice_ns, times.kill_ahead_ns)})
+          : nullptr;
+  const auto fail = [&](const char* reason, const std::string& message) {
+    client.end_work(work);
+    return report.fail(kExitRunFailed, reason, message);
+  };
   if (const Status begun = front.watchdog->begin_job(supervisor.deadlines()); !begun.ok())
-    return report.fail(kExitRunFailed, "timer", begun.error().message);
+    return fail("timer", begun.error().message);
   const pid_t keeper = getpid();
   const pid_t child = fork();
-  if (child < 0) return report.fail(kExitRunFailed, "fork", std::strerror(errno));
+  if (child < 0) return fail("fork", std::strerror(errno));
   if (child == 0) become(settings, signals, keeper, front);
   setpgid(child, front.group);  // here too: whichever of the two is first
   agent.follow(child);
@@ -135,8 +145,6 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
                    {"pid", child}},
                   "");
   }
-  // The library renews a leader's lease earlier by its notice.
-  const auto work = settings.lead ? client.begin_work(lock.view(), {settings.grace_ns}) : nullptr;
   const int status = supervisor.watch(child, signals, *front.extensions);
   client.end_work(work);
   if (is_failure(status) && !supervisor.stepped_down()) agent.report_failure();
@@ -184,11 +192,13 @@ int keep(HoldSettings settings, const Front& front, bool persists, Signals& sign
     if (persists && connection.exit_code == kExitUnreachable) stand_again(front);
     return report.fail(kExitRunFailed, "no_session", connection.message);
   }
+  const LeaseTimes times = plan_lease(*connection.client, settings, report);
   Taken taken = take(*connection.client, settings, signals, report, connection.began_ns);
   if (!taken.lock && persists && (taken.may_pass || taken.exit_code == kExitUnreachable))
     stand_again(front);
   if (!taken.lock) return report.fail(run_code(taken), taken.reason, taken.message);
-  return run_with_lock(*connection.client, *agent, *taken.lock, settings, front, signals, report);
+  return run_with_lock(*connection.client, *agent, *taken.lock, settings, times, front, signals,
+                       report);
 }
 
 // False if a part of the command may still run.
@@ -281,7 +291,7 @@ Round run_once(const HoldSettings& settings, bool persists, Signals& signals,
 
 void add_job_options(CommandSyntax& line, HoldSettings& own) {
   add_lock_options(line, own);
-  line.duration("--grace", own.grace_ns,
+  line.duration("--grace", own.asked_grace_ns,
                 "the time between SIGTERM and SIGKILL if driftlock ends the job [1s]");
   line.duration("--hold-max", own.hold_max_ns,
                 "stop the command and release the lock after this time without `driftlock extend` "

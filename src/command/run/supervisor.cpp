@@ -24,7 +24,7 @@ constexpr Nanoseconds kSendPatienceNs = 10 * kSecond;
 // The grace follows --hold-max. A namespace's limit includes the grace, and gives it a tenth.
 Nanoseconds grace_within(Nanoseconds limit_ns, const HoldSettings& settings) {
   const Nanoseconds spare_ns = settings.hold_max_ns == 0 ? 0 : limit_ns - settings.hold_max_ns;
-  return std::min(settings.grace_ns, std::max(spare_ns, limit_ns / 10));
+  return std::min(settings.grace_ns(), std::max(spare_ns, limit_ns / 10));
 }
 
 // A program gives these signals a meaning, such as a reload. Its workers would die of them.
@@ -34,8 +34,24 @@ bool is_for_command_alone(int signal) {
 
 }  // namespace
 
-Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Client& client, Lock& lock,
-                       Watchdog& watchdog, const Report& report)
+// Only a grace that the user has asked for lengthens the term, since any job is killed in time.
+LeaseTimes plan_lease(Client& client, const HoldSettings& settings, const Report& report) {
+  const Nanoseconds term_ns = client.term_ns();
+  const Nanoseconds kill_ahead_ns = std::min(kKillAheadNs, term_ns / 3);
+  if (settings.resume_within_ns != 0) return {term_ns, 0, kill_ahead_ns};
+  const Nanoseconds notice_ns = saturating_add(settings.grace_ns(), kill_ahead_ns);
+  const LeaseTimes plain{term_ns, std::min(notice_ns, term_ns / 3), kill_ahead_ns};
+  if (settings.asked_grace_ns <= 0) return plain;
+  const std::optional<Nanoseconds> longest_ns = client.prepare_work(notice_ns);
+  if (!longest_ns) return {term_ns, notice_ns, kill_ahead_ns};
+  report.note(explain_long_grace(settings.grace_ns(), *longest_ns - kill_ahead_ns) +
+              ". If renewals go unanswered, the command gets only " +
+              format_duration(plain.notice_ns - kill_ahead_ns));
+  return plain;
+}
+
+Supervisor::Supervisor(const HoldSettings& settings, const LeaseTimes& times, pid_t front,
+                       Client& client, Lock& lock, Watchdog& watchdog, const Report& report)
     : front_(front),
       client_(client),
       lock_(lock),
@@ -46,10 +62,10 @@ Supervisor::Supervisor(const HoldSettings& settings, pid_t front, Client& client
       step_down_signal_(settings.lead ? settings.step_down_signal
                                       : settings.step_down_signal.value_or(0)),
       resume_within_ns_(settings.resume_within_ns),
-      term_ns_(client.term_ns()),
-      grace_ns_(settings.grace_ns),
-      notice_ns_(resume_within_ns_ != 0 ? 0 : client::notice_of(grace_ns_, term_ns_)),
-      kill_ahead_ns_(std::min(kKillAheadNs, term_ns_ / 3)),
+      term_ns_(times.term_ns),
+      grace_ns_(settings.grace_ns()),
+      notice_ns_(times.notice_ns),
+      kill_ahead_ns_(times.kill_ahead_ns),
       hold_ends_at_ns_(saturating_add(local_now_ns(), lock.hold_left_ns())),
       hold_max_ns_(lock.lift_longest_hold()),
       hold_grace_ns_(grace_within(hold_max_ns_, settings)) {}

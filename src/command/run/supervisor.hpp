@@ -16,12 +16,21 @@
 
 namespace driftlock::cli {
 
+struct LeaseTimes {
+  Nanoseconds term_ns = 0;        // without what is added for the grace
+  Nanoseconds notice_ns = 0;      // between SIGTERM and the end of the lease
+  Nanoseconds kill_ahead_ns = 0;  // between SIGKILL and the end of the lease
+};
+// Call it before the acquire: it may lengthen the client's term.
+[[nodiscard]] LeaseTimes plan_lease(Client& client, const HoldSettings& settings,
+                                    const Report& report);
+
 class Supervisor {
  public:
   // Takes the longest hold over from the library, which would release the lock at that time whether
   // the job is gone or not. `front`: the process that the user has started.
-  Supervisor(const HoldSettings& settings, pid_t front, Client& client, Lock& lock,
-             Watchdog& watchdog, const Report& report);
+  Supervisor(const HoldSettings& settings, const LeaseTimes& times, pid_t front, Client& client,
+             Lock& lock, Watchdog& watchdog, const Report& report);
 
   [[nodiscard]] Watchdog::Deadlines deadlines() const;
   // Until the job is gone. Returns the wait status of `child`, the command.
@@ -58,10 +67,10 @@ class Supervisor {
   const std::optional<int> step_down_signal_;  // 0: none; unset: the job is ended
   const Nanoseconds resume_within_ns_;
   const Nanoseconds term_ns_;
-  const Nanoseconds grace_ns_;       // between SIGTERM and SIGKILL
-  const Nanoseconds notice_ns_;      // between SIGTERM and the end of the lease
-  const Nanoseconds kill_ahead_ns_;  // between SIGKILL, or a freeze, and the end of the lease
-  Nanoseconds hold_ends_at_ns_;      // local, as all times here
+  const Nanoseconds grace_ns_;  // between SIGTERM and SIGKILL
+  const Nanoseconds notice_ns_;
+  const Nanoseconds kill_ahead_ns_;
+  Nanoseconds hold_ends_at_ns_;  // local, as all times here
   const Nanoseconds hold_max_ns_;
   const Nanoseconds hold_grace_ns_;  // the part of the longest hold that follows SIGTERM
   pid_t child_ = 0;

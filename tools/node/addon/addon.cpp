@@ -133,6 +133,7 @@ napi_value acquire(Arguments& given) {
   options.hold_max_ns = given.take_duration_ns();
   options.stands_by = given.take_integer<int>();
   options.resizes = given.take_integer<int>();
+  options.grace_ns = given.take_duration_ns();
   auto* const asked = new SessionCall{call, session};  // on_grant() owns it
   const std::uint64_t operation =
       driftlock_acquire_start(session.get(), name.data(), name.size(), &options, on_grant, asked);

@@ -10,7 +10,7 @@ export interface Addon {
     term: number, timeout: number, lockDelay: number, resumeWithin: number, earlyGrants: number): void;
   close(call: number, session: Session): void;
   acquire(call: number, session: Session, name: string, mode: number, permits: number, size: number, wait: number,
-    holdMin: number, holdMax: number, standsBy: number, resizes: number): bigint;
+    holdMin: number, holdMax: number, standsBy: number, resizes: number, grace: number): bigint;
   acquireGroup(call: number, session: Session, mode: number, wait: number, count: number, ...names: string[]): Stop;
   convert(call: number, hold: Hold, mode: number): Stop;
   decline(hold: Hold): void;

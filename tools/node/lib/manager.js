@@ -218,13 +218,14 @@ class LockManager {
  * @param {ReturnType<typeof check.lockRequest>} request
  * @param {import("./calls.js").Listener} answered
  */
-function send(session, { names, isGroup, modeNumber, permits, size, wait, holdMin, holdMax, standsBy, resize }, answered) {
+function send(session, { names, isGroup, modeNumber, permits, size, wait, holdMin, holdMax, standsBy, resize, grace }, answered) {
   if (isGroup) {
     const stop = listen((call) => addon.acquireGroup(call, session, modeNumber, wait, names.length, ...names), answered);
     return () => addon.stop(stop);
   }
   const operation = listen(
-    (call) => addon.acquire(call, session, names[0], modeNumber, permits, size, wait, holdMin, holdMax, Number(standsBy), Number(resize)),
+    (call) => addon.acquire(call, session, names[0], modeNumber, permits, size, wait, holdMin, holdMax,
+      Number(standsBy), Number(resize), grace),
     answered,
   );
   return () => addon.cancel(session, operation);

@@ -32,6 +32,9 @@ class Backend(Protocol):
     def end(self) -> None:
         """Begins to close, after running work, without blocking. A forked child ends nothing of its parent's."""
 
+    def prepare_work(self, grace_ns: int) -> int | None:
+        """Lengthens the term if the grace needs that. If the node refuses, returns the longest grace that fits."""
+
     def join(self, timeout_s: float) -> None: ...
     def lock(self, request: LockRequest, wrap: Wrap) -> Lock: ...
     async def lock_async(self, request: LockRequest, wrap: Wrap) -> Lock: ...

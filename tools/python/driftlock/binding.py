@@ -60,6 +60,7 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "left_ns": (c_int64, _CALL, c_int),
     "extend": (ctypes.c_bool, _CALL, c_int),
     "may_resume": (ctypes.c_bool, _CALL, c_int),
+    "prepare_work": (c_int64, c_void_p, c_int64),
     "begin_work": (ctypes.c_bool, _CALL, c_int, c_int64),
     "limit": (None, _CALL, c_int, c_int64),
     "should_step_down": (ctypes.c_bool, _CALL, c_int),

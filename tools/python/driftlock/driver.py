@@ -8,6 +8,7 @@ import logging
 import os
 import socket
 import threading
+import time
 import weakref
 from collections.abc import Callable
 from typing import Any
@@ -18,11 +19,12 @@ from .agent import AgentLink
 from .answered import Answered
 from .core.context import MS, NEVER, Context, Settings
 from .core.core import Core
+from .core.hold import Hold
 from .core.operation import Operation
 from .keys import ClientKey
 from .path import Path
 from .wire import Op, Status
-from .work import NO_WORK, Work, work_of
+from .work import LAST_ANSWER_NS, NO_WORK, Work, work_of
 
 _LOG = logging.getLogger("driftlock")
 _POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
@@ -52,7 +54,7 @@ class Share(weakref.ref[Any]):
     def left_ns(self) -> int:
         if self.is_over:
             return 0
-        until_ns = self.acquire.holds[self.index].deadline.until_ns - self.work.notice_ns
+        until_ns = self.acquire.holds[self.index].deadline.until_ns - self.work.grace_ns
         return max(min(until_ns, self.limit_ns - self.work.grace_ns) - clocks.local_ns(), 0)
 
     def may_resume(self) -> bool:
@@ -60,7 +62,10 @@ class Share(weakref.ref[Any]):
                 not self.acquire.holds[self.index].has_ended and clocks.local_ns() < self.limit_ns - self.work.grace_ns)
 
     def begin_work(self, grace_ns: int) -> bool:
-        self.work = work_of(grace_ns, self.acquire.holds[self.index].place.session.term_ns)
+        hold = self.acquire.holds[self.index]
+        if not self.driver.await_term(grace_ns, hold):
+            return False
+        self.work = work_of(grace_ns, self.driver.core.context.settings.plain_term_ns(hold.place.session.term_ns))
         if self.limit_ns != NEVER:  # the grace follows the longest hold
             self.hold_max_ns, self.limit_ns = self.hold_max_ns + grace_ns, self.limit_ns + grace_ns
         return self.driver.add_work(self) and self.left_ns() > 0
@@ -153,6 +158,28 @@ class Driver:
                 share.give_up()
         self._limit_ns = max(min((share.limit_ns for share in self._limited), default=NEVER) + delay_ns,
                              now_ns + _POLL_NS)
+
+    def await_term(self, grace_ns: int, hold: Hold | None = None) -> bool:
+        """Any other thread. Lengthens the term if the grace needs that, and waits briefly for the node's answer, or
+        until the lease of `hold` has the grace left. False if the node refuses."""
+        def ask(answered: Answered) -> None:
+            verdicts.append(self.core.grace_term.fits(grace_ns))
+            answered.set()
+
+        verdicts: list[bool | None] = []
+        end_ns = clocks.local_ns() + LAST_ANSWER_NS
+        while (left_ns := end_ns - clocks.local_ns()) > 0 and self._close_ns == NEVER:
+            self.post(functools.partial(ask, answered := Answered()))
+            if not answered.wait(left_ns / 1e9) or verdicts[-1] is False:
+                break
+            if hold is None or not self.core.context.settings.added_term_ns:
+                if verdicts[-1]:
+                    break
+            elif hold.has_ended or hold.deadline.until_ns - clocks.local_ns() > grace_ns:
+                self.post(functools.partial(self.core.grace_term.keep_for, grace_ns))
+                break
+            time.sleep(0.002)
+        return False not in verdicts
 
     def add_work(self, share: Share) -> bool:
         """Any thread. False if the client closes."""

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any
 
 from .arguments import duration_ns
-from .errors import DriftlockError, LockLost, NodeSilent, Refused
+from .errors import DriftlockError, LockLost, NodeSilent, Refused, WrongArgument
 from .kept import value_bytes
 from .locks import Lock
 from .state import LockState, lock_state
@@ -35,6 +35,8 @@ class Candidate:
         try:
             while True:
                 with _unless_final():
+                    self._client._open_within(math.inf)
+                    self._prepare()
                     lock = self._lock = self._client.lock(self._key, reentrant=False, **self._options)
                     if self._value:
                         lock.set_value(self._value)
@@ -54,6 +56,8 @@ class Candidate:
         try:
             while True:
                 with _unless_final():
+                    await self._client._open_within_async(math.inf)
+                    self._prepare()
                     lock = self._lock = await self._client.lock_async(self._key, **self._options)
                     if self._value:
                         await lock.set_value_async(self._value)
@@ -65,6 +69,12 @@ class Candidate:
                 await asyncio.sleep(self.end_term())
         finally:
             self.end_term()
+
+    def _prepare(self) -> None:
+        if (longest_ns := self._client._backend.prepare_work(self.grace_ns)) is not None:
+            raise WrongArgument(f"a grace of {self.grace_ns / 1e9:g} s does not fit the longest lease that the node "
+                                f"grants: ask for at most {longest_ns // 10**6} ms, or raise the node's "
+                                "lease.term_max_ms")
 
     def _begin(self, lock: Lock) -> None:
         self.thread = threading.get_ident()

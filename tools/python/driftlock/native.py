@@ -115,6 +115,10 @@ class NativeBackend:
     def end(self) -> None:
         self._connection.end()
 
+    def prepare_work(self, grace_ns: int) -> int | None:
+        longest_ns: int = library.prepare_work(self._connection.pointer, grace_ns)
+        return longest_ns if longest_ns >= 0 else None
+
     def join(self, timeout_s: float) -> None:
         self._connection.thread.join(timeout_s)
 

@@ -54,6 +54,9 @@ class PureBackend:
     def end(self) -> None:
         self._driver.close(min(self._patience_ns / 1e9, 2), self._patience_ns)
 
+    def prepare_work(self, grace_ns: int) -> int | None:
+        return None if self._driver.await_term(grace_ns) else self._driver.core.grace_term.longest_grace_ns
+
     def join(self, timeout_s: float) -> None:
         self._driver.thread.join(timeout_s)
 

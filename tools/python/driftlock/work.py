@@ -4,12 +4,11 @@ from typing import NamedTuple
 
 from .core.context import MS, NEVER, least_gap_ns
 
-_LAST_ANSWER_NS = 750 * MS  # a node may hold a grant back for 500 ms, until the lease is on disk
+LAST_ANSWER_NS = 750 * MS  # a node may hold a grant back for 500 ms, until the lease is on disk
 
 
 class Work(NamedTuple):
     grace_ns: int = 0
-    notice_ns: int = 0  # the part of the grace that is sure if renewals go unanswered
     renewal_gap_ns: int = NEVER
 
 
@@ -17,11 +16,11 @@ NO_WORK = Work()
 
 
 def work_of(grace_ns: int, term_ns: int) -> Work:
-    """Renewals come earlier by the notice, so that the work outlasts the same outage as a plain lock."""
-    notice_ns = min(grace_ns, term_ns // 3)
-    return Work(grace_ns, notice_ns, max(term_ns // 3 - notice_ns, term_ns // 20, least_gap_ns(term_ns)))
+    """Renewals come earlier by the grace, so that the work outlasts the same outage as a plain lock. `term_ns` is the
+    plain term."""
+    return Work(grace_ns, max(term_ns // 3 - grace_ns, term_ns // 20, least_gap_ns(term_ns)))
 
 
 def patience_after(wait_ns: int, patience_ns: int) -> int:
     """How long an acquire waits for its answer after the end of its wait."""
-    return min(patience_ns, _LAST_ANSWER_NS) if wait_ns > 0 else patience_ns
+    return min(patience_ns, LAST_ANSWER_NS) if wait_ns > 0 else patience_ns

@@ -27,6 +27,10 @@ class Settings(NamedTuple):
     drift: float = 1e-3  # bounds the rate error of the local clock
     namespace: int = 0  # whose longest hold applies
     resume_within_ns: int = 0
+    added_term_ns: int = 0  # the part of term_ns that is for a grace; renewals are timed by the rest
+
+    def plain_term_ns(self, granted_ns: int) -> int:
+        return min(granted_ns, self.term_ns - self.added_term_ns) if self.added_term_ns else granted_ns
 
     def resume_root(self) -> int:
         return math.ceil(math.sqrt(self.resume_within_ns / (RESUME_UNIT_MS * MS)))
@@ -39,7 +43,7 @@ class Settings(NamedTuple):
         """A suspended holder must be back soon after an outage, so its client backs off less."""
         if not self.resume_within_ns:
             return delay_ns
-        return min(delay_ns, max((self.term_ns or NEVER) // 5, 2 * MS), 100 * MS)
+        return min(delay_ns, max(self.plain_term_ns(self.term_ns or NEVER) // 5, 2 * MS), 100 * MS)
 
 
 @dataclass(slots=True)
@@ -52,6 +56,7 @@ class Context:
     now_ns: int = 0  # a local clock that never steps
     tai_ns: int = 0  # an estimate, for the nodes' statistics
     separate_holds: bool = True  # false once a node has lacked that feature
+    has_changed_term: bool = False  # so renewals state it
     datagrams: list[tuple[Endpoint, bytes]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
 

@@ -7,6 +7,7 @@ from ..wire import Op, Status
 from .audit import Audit
 from .call import local_reply
 from .context import MS, NEVER, Context
+from .grace_term import GraceTerm
 from .link import Link
 from .locking import Locking
 from .operation import Operation
@@ -21,6 +22,7 @@ class Core:
     def __init__(self, context: Context) -> None:
         self.context = context
         self.router = Router(context, self)
+        self.grace_term = GraceTerm(context, self.router)
         self._locking = Locking(context, self.router)
         self._holds, self._operations = self._locking.holds, self._locking.operations
         self._successors: dict[Endpoint, None] = {}  # of a failed owner: they wait for this client's reclaims

@@ -36,6 +36,7 @@ class Session:
         self.is_doubted = False  # an unsigned error says that the node does not know the session
         self.is_shared = False  # a copy of this process has used the session, and keeps its locks
         self.asked_ns = NEVER  # of the first datagram since the last answer
+        self.renewed_ns = 0  # when the last successful renewal was first sent
         self.repairs = 0  # of holds; renewals report them
         self._sequences = [0] * opened.reply.slots
         self._keep_numbers = iter(range(1, 1 << 32))  # by these the node knows a late copy of a keep_for
@@ -108,7 +109,8 @@ class Session:
 
     def _fill_own_slot(self) -> None:
         if self._renew_ns <= self._context.now_ns:
-            fields = {"heard_loss": self._heard_loss, "repairs": min(self.repairs, 255)}
+            fields = {"heard_loss": self._heard_loss, "repairs": min(self.repairs, 255),
+                      "term_ns": self._context.settings.term_ns if self._context.has_changed_term else 0}
             self._renew_ns, self.repairs = NEVER, self.repairs - fields["repairs"]
             self.start(Call(Op.RENEW, dict), fields, _OWN_SLOT)
         elif self._own_calls:
@@ -118,7 +120,8 @@ class Session:
     def _transmit(self, address: Endpoint, calls: list[Call]) -> None:
         calls.sort(key=lambda call: call.op in NEW_WORK)  # the node ranks an encrypted datagram by its first record
         context, nonce = self._context, self._context.nonce()
-        longest_ns = min(_LAST_RETRY_NS, max(self.term_ns // 10, least_gap_ns(self.term_ns)))
+        term_ns = context.settings.plain_term_ns(self.term_ns)
+        longest_ns = min(_LAST_RETRY_NS, max(term_ns // 10, least_gap_ns(term_ns)))
         for call in calls:
             call.due_ns = context.now_ns + min(call.retry_ns, longest_ns) * (384 + nonce % 256) // 512
             call.retry_ns = min(2 * call.retry_ns, _LAST_RETRY_NS)
@@ -181,6 +184,7 @@ class Session:
         call.more = more
         call.note_grants(reply)
         if call.op == Op.RENEW:
+            self.renewed_ns = call.started_ns if status == Status.OK else self.renewed_ns
             self._take_renewal(protocol.RenewReply.unpack(reply.pack()))
         elif (call.op == Op.ACQUIRE_GROUP and status == Status.WRONG_OWNER and not call.is_cancelled and
               protocol.RedirectReply.unpack(reply.pack()).is_divided):
@@ -199,8 +203,9 @@ class Session:
             self._heard_loss, self._renew_ns = reply.lost_token, 0
 
     def _next_renewal(self, part: int) -> int:
-        now_ns = self._context.now_ns
-        return now_ns + max(min(self.term_ns, self.lease.until_ns - now_ns) // part, least_gap_ns(self.term_ns))
+        now_ns, settings = self._context.now_ns, self._context.settings
+        left_ns = min(self.term_ns, self.lease.until_ns - now_ns) - settings.added_term_ns
+        return now_ns + max(left_ns // part, least_gap_ns(settings.plain_term_ns(self.term_ns)))
 
     def _renew_now(self) -> None:
         self._renew_ns = 0

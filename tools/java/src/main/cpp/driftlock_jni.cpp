@@ -62,9 +62,10 @@ bool check_grant(JNIEnv* env, jclass native, int outcome) {
 
 // The order is that of LockOptions.numbers().
 driftlock_lock_options lock_options(JNIEnv* env, jlongArray given) {
-  std::array<jlong, 8> numbers{};
+  std::array<jlong, 9> numbers{};
   env->GetLongArrayRegion(given, 0, numbers.size(), numbers.data());
-  const auto [mode, permits, size, wait_ns, hold_min_ns, hold_max_ns, stands_by, resizes] = numbers;
+  const auto [mode, permits, size, wait_ns, hold_min_ns, hold_max_ns, stands_by, resizes,
+              grace_ns] = numbers;
   driftlock_lock_options options{};
   options.size = sizeof(options);
   options.exclude_own = 1;  // Java's threads are not the system's
@@ -76,6 +77,7 @@ driftlock_lock_options lock_options(JNIEnv* env, jlongArray given) {
   options.hold_max_ns = hold_max_ns;
   options.stands_by = stands_by;
   options.resizes = resizes;
+  options.grace_ns = grace_ns;
   return options;
 }
 

@@ -82,6 +82,7 @@ public final class LockOptions {
   }
 
   long[] numbers(long waitNanos) {
-    return new long[] {mode, permits, size, waitNanos, holdMinNanos, holdMaxNanos, standsBy ? 1 : 0, resizes ? 1 : 0};
+    return new long[] {mode, permits, size, waitNanos, holdMinNanos, holdMaxNanos, standsBy ? 1 : 0, resizes ? 1 : 0,
+        standsBy ? graceNanos : 0};
   }
 }
