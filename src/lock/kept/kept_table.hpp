@@ -20,6 +20,7 @@ namespace driftlock {
 struct Suspension {
   Nanoseconds term_ns = 0;        // of the session that had it; 0: not known
   Nanoseconds since_ns = kNever;  // steady time after the end of its lease; kNever: not dated yet
+  Nanoseconds hearing_ns = 0;     // Suspensions::hearing_ns_ at that time
   Nanoseconds return_by_ns = kLongAgo;  // steady time before which it does not yield
   Nanoseconds asked_ns = kLongAgo;      // TAI at which its waiters were last asked to renew
   std::uint64_t yield_version = 0;  // of the change that deletes its record; 0: it does not yield

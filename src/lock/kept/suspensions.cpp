@@ -13,6 +13,7 @@ constexpr Nanoseconds kUnrecordedMaxNs = 50 * kMillisecond;  // a shorter hold c
 constexpr Nanoseconds kCheckUnwantedNs = 10 * kMillisecond;
 constexpr Nanoseconds kCheckWantedNs = 250 * kMicrosecond;
 constexpr Nanoseconds kAskWaitersNs = 20 * kMillisecond;
+constexpr Nanoseconds kHearingGapNs = 50 * kMillisecond;  // the rest of a longer gap is silence
 constexpr std::uint32_t kWaitersAsked = 4;
 
 Nanoseconds age_of(std::uint32_t since_us, const ClockReading& now) {
@@ -26,6 +27,7 @@ Nanoseconds age_of(std::uint32_t since_us, const ClockReading& now) {
   heard_us_[session % heard_us_.size()] = wrapped_us(now.tai.middle());
   const Nanoseconds now_ns = steady(now.tai.middle());
   const Silence silence{now_ns, now_ns - std::min(now_ns, std::exchange(heard_ns_, now_ns))};
+  hearing_ns_ += std::min(silence.length_ns, kHearingGapNs);
   if (return_by(silence, 0) > return_by(silence_, 0)) silence_ = silence;
 }
 
@@ -86,6 +88,7 @@ void Suspensions::check(KeptHold& hold, const ClockReading& now) {
   if (granting != wire::Status::kOk) return;  // an earlier owner's lease may still run
   if (state.since_ns == kNever) {
     state.since_ns = steady(now.tai.latest);
+    state.hearing_ns = hearing_ns_;
     state.since_us = wrapped_us(now.tai.middle());
   }
   const bool has_yielded = state.yield_version != 0 && hold.stored_version >= state.yield_version;
@@ -93,7 +96,11 @@ void Suspensions::check(KeptHold& hold, const ClockReading& now) {
     return end(hold, now);
   if (!is_asked_for || hold.is_kept() || state.yield_version != 0) return;
   if (!state.was_tried && !(has_living_waiter(hold, now) && is_needed(lock))) return;
-  if (now_ns < std::max(state.return_by_ns, return_by(silence_, state.term_ns))) return;
+  // At a quiet node each new waiter ends a silence. The holder gets its time to return only once.
+  const bool has_had_time =
+      hearing_ns_ - state.hearing_ns > ledger_.options.return_ns + kHearingGapNs;
+  if (!has_had_time && now_ns < return_by(silence_, state.term_ns)) return;
+  if (now_ns < state.return_by_ns) return;
   DRIFTLOCK_MARK("suspended-hold-yields", true);
   ledger_.kept.yield(hold);
 }

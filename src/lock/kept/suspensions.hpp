@@ -51,6 +51,7 @@ class Suspensions {
   // safe: at worst a silent holder yields to a waiter that has also fallen silent.
   std::array<std::uint32_t, 4096> heard_us_{};
   Nanoseconds heard_ns_ = kNever;  // the last request of any session; steady time
+  Nanoseconds hearing_ns_ = 0;     // the total time in which requests have arrived
   Silence silence_;                // the one that gives holders the most time
 };
 

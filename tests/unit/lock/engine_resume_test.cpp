@@ -147,6 +147,17 @@ TEST_F(EngineResume, AfterASilenceTheWaiterThatIsBackFirstWaits) {
   EXPECT_EQ(resume(), Status::kOk);
 }
 
+TEST_F(EngineResume, TheTimeToReturnIsGivenOnceHoweverManySilencesFollow) {
+  rival_waits();
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_FALSE(has_rival_won());
+    pass(2 * kSecond);
+    live(kSecond);
+    store();
+  }
+  EXPECT_TRUE(has_rival_won());
+}
+
 TEST_F(EngineResume, ASilentWaiterGetsNothing) {
   Client silent = open();
   acquire(silent, "x", kNever);
