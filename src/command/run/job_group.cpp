@@ -125,6 +125,12 @@ bool JobGroup::set_frozen(bool is_frozen) const {
   return write_control(folder_.get(), "cgroup.freeze", is_frozen ? '1' : '0');
 }
 
+bool JobGroup::has_frozen() const {
+  std::string events;
+  std::getline(std::ifstream(path_ + "/cgroup.events"), events, '\0');
+  return events.find("frozen 1") != std::string::npos;
+}
+
 bool JobGroup::contains(pid_t pid) const {
   std::string groups;
   std::getline(std::ifstream("/proc/" + std::to_string(pid) + "/cgroup"), groups, '\0');

@@ -22,6 +22,8 @@ class JobGroup {
   void kill_members() const;
   // Freezes or thaws the members, which get no signal. False before Linux 5.2.
   [[nodiscard]] bool set_frozen(bool is_frozen) const;
+  // Whether the kernel has frozen every member by now.
+  [[nodiscard]] bool has_frozen() const;
   // Whether the process is in the group, or in one below it.
   [[nodiscard]] bool contains(pid_t pid) const;
   // Starts a process that kills the members once the pipe of the end `alive` has no writer. Returns

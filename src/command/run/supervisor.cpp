@@ -73,7 +73,14 @@ Supervisor::Supervisor(const HoldSettings& settings, const LeaseTimes& times, pi
 Watchdog::Deadlines Supervisor::deadlines() const {
   const Nanoseconds now_ns = local_now_ns();  // first, so that a pause makes the end earlier
   const Nanoseconds end_ns = now_ns + lock_.remaining_ns();
-  return {end_ns - std::max(notice_ns_, kill_ahead_ns_), end_ns - kill_ahead_ns_ / 2, end_ns};
+  return {end_ns - std::max(notice_ns_, freeze_ahead_ns()), end_ns - kill_ahead_ns_ / 2, end_ns};
+}
+
+// The time between a freeze and the end of the lease. Half of it is for the kernel to confirm the
+// freeze, and the rest to kill a job that works on.
+Nanoseconds Supervisor::freeze_ahead_ns() const {
+  if (resume_within_ns_ == 0) return kill_ahead_ns_;
+  return std::min(2 * kKillAheadNs + 4 * slowest_ns_, term_ns_ / 3);
 }
 
 int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {
@@ -88,7 +95,10 @@ int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {
     check_front();
     check_lease();
     kill_if_due();
-    const auto signal = signals.wait(next_check_ns(), extensions.descriptor());
+    const Nanoseconds wait_ns = next_check_ns();
+    const Nanoseconds due_ns = local_now_ns() + wait_ns;
+    const auto signal = signals.wait(wait_ns, extensions.descriptor());
+    slowest_ns_ = std::max(slowest_ns_, local_now_ns() - due_ns);
     if (signal && signal->number != SIGCHLD) heed(*signal);
   }
 }
@@ -241,7 +251,10 @@ void Supervisor::freeze_or_thaw() {
   const std::string key = printable(lock_.key());
   const bool is_front_away = front_overdue_ns() > 0;
   const bool is_killed = now_ns >= kill_at_ns_ && watchdog_.is_job_frozen();
-  if (lock_.remaining_ns() > kill_ahead_ns_ && !is_front_away && !is_killed) {
+  const Nanoseconds left_ns = lock_.remaining_ns();
+  if (left_ns > 0) lease_ends_at_ns_ = now_ns + left_ns;
+  if (left_ns > freeze_ahead_ns() && !is_front_away && !is_killed) {
+    is_freezing_ = false;
     watchdog_.move(deadlines());  // first, or the cut-off would drop the job's packets
     watchdog_.thaw_job(getpid(), !suspended_ || ending_);
     thaws_by_ns_ = kNever;
@@ -250,7 +263,7 @@ void Supervisor::freeze_or_thaw() {
     return;
   }
   watchdog_.freeze_job(getpid());
-  if (lost_lease_) return;
+  if (kill_unless_frozen(now_ns) || lost_lease_) return;
   if (lock_.standing() == client::Standing::kLost || now_ns >= thaws_by_ns_ ||
       (is_front_away && must_give_way())) {
     lose_lease(key + " is not resumed");
@@ -261,6 +274,23 @@ void Supervisor::freeze_or_thaw() {
          (is_front_away ? ": this program is stopped" : ": renewals are not answered") +
          ", so the command is frozen");
   }
+}
+
+// SIGKILL ends a system call that a freeze waits for. Returns whether the job is to be killed.
+bool Supervisor::kill_unless_frozen(Nanoseconds now_ns) {
+  if (now_ns >= kill_at_ns_) return true;
+  const Watchdog::Freeze freeze = watchdog_.check_freeze(getpid());
+  const bool was_freezing = std::exchange(is_freezing_, freeze != Watchdog::Freeze::kConfirmed);
+  if (was_freezing && frozen_at_ns_ != kNever)
+    slowest_ns_ = std::max(slowest_ns_, now_ns - frozen_at_ns_);
+  const Nanoseconds last_ns = lease_ends_at_ns_ - std::min(freeze_ahead_ns() / 2, kKillAheadNs) +
+                              watchdog_.freeze_overtime_ns();
+  if (freeze != Watchdog::Freeze::kWorksOn || now_ns < last_ns) return false;
+  watchdog_.kill_job(getpid());
+  lose_lease("a system call of the command does not let it freeze before " +
+             printable(lock_.key()) + " can go to another (--lock-delay gives it more time)");
+  kill_at_ns_ = now_ns;
+  return true;
 }
 
 void Supervisor::kill_if_due() {
@@ -279,12 +309,13 @@ void Supervisor::kill_if_due() {
 Nanoseconds Supervisor::next_check_ns() const {
   const Nanoseconds now_ns = local_now_ns();
   if (now_ns >= kill_at_ns_) return out_of_reach_ ? kill_ahead_ns_ : kKillAgainNs;
+  if (is_freezing_) return kKillAgainNs;
   if (frozen_at_ns_ != kNever) return kFrozenCheckNs;
   const Nanoseconds notice_ns = lost_lease_ ? 0 : notice_ns_;
   const Nanoseconds hold_left_ns =
       lost_lease_ ? kNever : hold_ends_at_ns_ - hold_grace_ns_ - now_ns;
   const Nanoseconds due_ns =
-      std::min({lock_.remaining_ns() - std::max(notice_ns, kill_ahead_ns_), hold_left_ns,
+      std::min({lock_.remaining_ns() - std::max(notice_ns, freeze_ahead_ns()), hold_left_ns,
                 kill_at_ns_ - now_ns, unsent_bytes_ != 0 ? kSendCheckNs : term_ns_ / 4});
   return std::max(due_ns, kMillisecond);
 }

@@ -48,6 +48,8 @@ class Supervisor {
   void check_front();
   void check_lease();
   void freeze_or_thaw();
+  [[nodiscard]] bool kill_unless_frozen(Nanoseconds now_ns);
+  [[nodiscard]] Nanoseconds freeze_ahead_ns() const;
   void step_down_if_asked();
   void kill_if_due();
   void reap();
@@ -91,6 +93,9 @@ class Supervisor {
   Nanoseconds sends_until_ns_ = kNever;
   Nanoseconds kill_at_ns_ = kNever;
   Nanoseconds frozen_at_ns_ = kNever;
+  bool is_freezing_ = false;    // the kernel has not confirmed the freeze yet
+  Nanoseconds slowest_ns_ = 0;  // the longest delay of a wake-up, or of a freeze
+  Nanoseconds lease_ends_at_ns_ = 0;
   Nanoseconds thaws_by_ns_ = kNever;  // or else the frozen job, which was asked to end, is killed
   Nanoseconds front_stopped_at_ns_ = kNever;
 };

@@ -53,6 +53,7 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const HoldSettings& settings) {
       mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (page == MAP_FAILED) return errno_error("mmap");
   made->resume_within_ns_ = settings.resume_within_ns;
+  made->freeze_overtime_ns_ = settings.lock_delay_ns / 2;
   made->shared_ = new (page) Shared();
   made->news_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_) ||
@@ -100,8 +101,29 @@ void Watchdog::freeze_job(pid_t root) {
   shared_->is_frozen = true;  // last, so that the keeper undoes a freeze that crosses its thaw
 }
 
+Watchdog::Freeze Watchdog::check_freeze(pid_t root) {
+  // Stopping takes processor time too, and the kernel counts a running thread's time late.
+  constexpr Nanoseconds kIdleNs = 5 * kMillisecond;
+  constexpr Nanoseconds kIdlePerThreadNs = 100 * kMicrosecond;
+  if (is_freeze_confirmed_) return Freeze::kConfirmed;
+  const bool has_frozen = group_ && group_->has_frozen();
+  const Activity job =
+      activity_below(root, [&](pid_t pid) { return has_frozen && group_->contains(pid); });
+  is_freeze_confirmed_ = job.has_stopped;
+  if (is_freeze_confirmed_) return Freeze::kConfirmed;
+  used_at_freeze_ns_ = std::min(used_at_freeze_ns_.value_or(kNever), job.used_ns);
+  const bool runs = job.used_ns - *used_at_freeze_ns_ > kIdleNs + job.threads * kIdlePerThreadNs;
+  return runs || job.is_amid_call ? Freeze::kWorksOn : Freeze::kPending;
+}
+
+void Watchdog::forget_freeze() {
+  is_freeze_confirmed_ = false;
+  used_at_freeze_ns_.reset();
+}
+
 // The command may have been stopped before it entered the group.
 void Watchdog::thaw_job(pid_t root, bool continues) {
+  forget_freeze();
   if (!shared_->is_frozen.exchange(false)) return;
   const bool has_thawed = group_ && group_->set_frozen(false);
   if (!continues) return;
@@ -177,10 +199,15 @@ Nanoseconds Watchdog::check(pid_t keeper) {
   eventfd_read(news_.get(), &ignored);
   const Nanoseconds now_ns = local_now_ns();
   const Nanoseconds at_ns = shared_->front_kills_at_ns;
-  if (now_ns < at_ns) return at_ns == kNever ? -1 : at_ns - now_ns;
+  if (now_ns < at_ns) {
+    forget_freeze();
+    return at_ns == kNever ? -1 : at_ns - now_ns;
+  }
   if (now_ns - at_ns < resume_within_ns_) {
     freeze_job(keeper);
-    return kRepeatNs;
+    if (check_freeze(keeper) != Freeze::kWorksOn || now_ns - at_ns < freeze_overtime_ns_)
+      return kRepeatNs;
+    if (shared_->front_kills_at_ns != at_ns) return 0;  // the keeper has thawed the job meanwhile
   }
   shared_->has_front_killed = true;
   kill_job(keeper);

@@ -8,7 +8,8 @@
 //   both killed                  a guard kills the control group, the kernel the process group
 //   both frozen, or killed       with --cut-off, the kernel drops the job's packets
 //
-// With --resume-within, the front first freezes the job, and kills it after that time.
+// With --resume-within, the front first freezes the job. It kills the job after that time, or if
+// the job works on.
 #pragma once
 
 #include <sys/types.h>
@@ -41,8 +42,18 @@ class Watchdog {
   void kill_job(pid_t root) const;
   // Freezes the job's control group, and stops the other processes below `root`.
   void freeze_job(pid_t root);
+  // The kernel freezes a thread only when it leaves its system call, which a large write delays.
+  enum class Freeze : std::uint8_t {
+    kConfirmed,
+    kPending,  // the other threads do nothing: they wait for a processor, or for the disk
+    kWorksOn,
+  };
+  // Call it after freeze_job(), and then repeatedly: it compares with its first call.
+  [[nodiscard]] Freeze check_freeze(pid_t root);
   // `continues`: false if the user has stopped the job, too.
   void thaw_job(pid_t root, bool continues);
+  // The part of the lock delay for which a job that works on may still freeze.
+  [[nodiscard]] Nanoseconds freeze_overtime_ns() const { return freeze_overtime_ns_; }
   [[nodiscard]] bool is_job_frozen() const { return shared_->is_frozen; }
   [[nodiscard]] bool may_job_run() const { return shared_->front_kills_at_ns != kNever; }
   // Call it when the job is gone, before the lock may go to another.
@@ -80,13 +91,17 @@ class Watchdog {
   };
   using Pipe = std::array<Descriptor, 2>;
   Watchdog() = default;
+  void forget_freeze();
   [[nodiscard]] Status make_group(bool cuts_off);
 
   const pid_t front_ = getpid();
   Nanoseconds resume_within_ns_ = 0;
-  Shared* shared_ = nullptr;  // a page that both processes map
-  Descriptor news_;           // eventfd: the deadline is earlier than before
-  Pipe keeper_alive_;         // only the keeper keeps the end for writing
+  Nanoseconds freeze_overtime_ns_ = 0;
+  bool is_freeze_confirmed_ = false;
+  std::optional<Nanoseconds> used_at_freeze_ns_;  // the job's processor time
+  Shared* shared_ = nullptr;                      // a page that both processes map
+  Descriptor news_;                               // eventfd: the deadline is earlier than before
+  Pipe keeper_alive_;                             // only the keeper keeps the end for writing
   Pipe both_alive_;
   Pipe guard_input_;
   pid_t guard_ = 0;

@@ -15,6 +15,7 @@ from service import driftlock, run_cases
 TERM = "1s"
 PATIENT = {"lease__return_ms": 20_000}  # the machine may be busy
 GROUP = 4782  # of the processes that can be cut off
+WITHOUT_GROUPS = "unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /sys/fs/cgroup; exec "$@"', "sh"
 # The writer is in a session of its own. It writes to a TCP connection.
 JOB = ["setsid", "--fork", "--wait", "bash", "-c", """trap 'echo told >&3' TERM; exec 3>/dev/tcp/127.0.0.1/$0
        while :; do echo $DRIFTLOCK_TOKEN >&3; sleep 0.02; done"""]
@@ -84,7 +85,7 @@ def case_job_is_frozen_and_thawed(service):
 
 def case_without_a_control_group(service):
     service.start()
-    job = Job(service, before=["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /sys/fs/cgroup; exec "$@"', "sh"])
+    job = Job(service, before=WITHOUT_GROUPS)
     outlast_a_cut(service, job)
     with cut_off():
         job.expect_frozen()
@@ -99,6 +100,42 @@ def case_connections_outlast_the_cut_off(service):
         assert "--cut-off is not available" in said, said
         return print("NOT CHECKED:", said)
     return outlast_a_cut(service, Job(service, "--cut-off"))
+
+
+def cut_a_job_off(service, program, *before):
+    """Returns its `run` after the outage, in which nobody else has wanted the lock."""
+    job = service.spawn([*before, "setpriv", f"--regid={GROUP}", "--clear-groups", *service.command_line(
+        1, "run", "job", "--term", TERM, "--resume-within", "5m", "--wait", "60s", "--", sys.executable, "-uc",
+        program)])
+    job.wait_for("works")
+    time.sleep(1)  # its record is stored
+    with cut_off():
+        job.wait_for("suspended|stopping the command")
+        time.sleep(1)
+    return job
+
+
+def case_job_in_a_long_system_call_is_killed(service):
+    """Only SIGKILL interrupts the filling of a large mapping. It stands for a large write, and needs no disk."""
+    service.start(**PATIENT)
+    for before in (), WITHOUT_GROUPS:
+        job = cut_a_job_off(service, """if True:
+            import ctypes, mmap
+            PR_SET_THP_DISABLE = 41
+            ctypes.CDLL(None).prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0)
+            print("works")
+            mmap.mmap(-1, 1 << 39, mmap.MAP_PRIVATE | mmap.MAP_POPULATE, mmap.PROT_READ)""", *before)
+        assert job.wait() == 123 and "does not let it freeze" in job.output, job.output
+
+
+def case_busy_threads_are_frozen_and_thawed(service):
+    service.start(**PATIENT)
+    job = cut_a_job_off(service, """if True:
+        import hashlib, threading
+        for _ in range(8):
+            threading.Thread(target=hashlib.pbkdf2_hmac, args=("sha1", b"", b"", 2**31 - 1)).start()
+        print("works")""", "nice", *WITHOUT_GROUPS)
+    job.wait_for("resumed")
 
 
 def case_time_to_resume_ends(service):
