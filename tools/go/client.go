@@ -65,7 +65,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: randomBytes,
 		namespace: config.Namespace, requestSlotsMax: waitSlotsMax, resumeWithinNs: int64(config.ResumeWithin),
 	})
-	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never }) }), never
+	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never; c.readMissed() }) }), never
 	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {
 		return c, nil
 	}

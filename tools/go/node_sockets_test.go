@@ -94,3 +94,28 @@ func TestABusySessionGetsMoreRequestSlots(t *testing.T) {
 	}
 	c.turn(func() { equal(t, len(held[0].hold.place.session.slots), waitSlotsMax) })
 }
+
+// A socket that is not in the loan and has no goroutine stands for a goroutine that gets no turn.
+func TestALeaseIsRenewedWhileNoGoroutineReadsItsSocket(t *testing.T) {
+	c := must(Connect(background, Config{Term: 3 * time.Second}))
+	defer c.Close()
+	held := must(c.Lock(background, "starved"))
+	var starved []*socket
+	callUntilLent(c, func() { starved, c.loan.sockets = c.loan.sockets, nil })
+	var firstEndNs int64
+	for isRenewed := false; !isRenewed && held.Held(); time.Sleep(10 * time.Millisecond) {
+		c.mu.Lock()
+		for _, p := range c.paths {
+			if p.replaceNs != never {
+				p.replaceNs = never - 1 // a new socket would have a goroutine
+			}
+		}
+		firstEndNs = firstOf(firstEndNs, held.hold.untilNs())
+		isRenewed = held.hold.untilNs() > firstEndNs+3000*ms
+		c.mu.Unlock()
+	}
+	equal(t, held.Held(), true)
+	for _, s := range starved {
+		go c.receive(s)
+	}
+}

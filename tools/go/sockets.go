@@ -14,6 +14,7 @@ const (
 	pathPatienceNs = 600 * ms
 	pollTime       = 50 * time.Microsecond
 	pollMissesMax  = 3      // in a row; fewer are ordinary delays
+	missedMax      = 64     // datagrams that a timer reads from one socket
 	loanNs         = 2 * ms // the longest delay of a notice, or of the end of a call's context
 )
 
@@ -114,6 +115,39 @@ func (c *Client) receive(s *socket) {
 			})
 		}
 	}
+}
+
+// readMissed needs Client.mu. It reads the answers that the sockets' goroutines have not read yet. In a busy program
+// those wait for seconds behind all other goroutines, but the goroutine of a timer runs next.
+func (c *Client) readMissed() {
+	for _, p := range c.paths {
+		if p.replaceNs != never {
+			c.readMissedAt(p.socket)
+			c.readMissedAt(p.former)
+		}
+	}
+}
+
+func (c *Client) readMissedAt(s *socket) {
+	if s == nil {
+		return
+	}
+	raw, err := s.SyscallConn()
+	if err != nil {
+		return
+	}
+	raw.Control(func(descriptor uintptr) {
+		var buffer [datagramMax]byte
+		for left := missedMax; left > 0; left-- {
+			length := pollSocket(descriptor, buffer[:], time.Time{})
+			if length == 0 {
+				return
+			}
+			s.path.replaceNs = never
+			c.core.setTime(localNs())
+			c.core.receive(buffer[:length])
+		}
+	})
 }
 
 // take passes a datagram to the core. It returns whether that ended the only call, soon after the call before.
