@@ -3,8 +3,10 @@
 usage: python_holders_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
 import asyncio
+import concurrent.futures
 import contextlib
 import contextvars
+import ctypes
 import gc
 import os
 import signal
@@ -101,6 +103,38 @@ def case_a_cancelled_least_hold_is_not_kept(service: Service) -> None:
     with unittest.mock.patch.object(driftlock.Lock, "keep_async", keep_and_be_cancelled):
         raises(asyncio.CancelledError, asyncio.run, take())
     other.lock("daily", wait=30).release()
+
+
+def case_a_job_or_task_that_dies_leaves_no_lock(service: Service) -> None:
+    service.start()
+    client, rival = service.client(), service.client()
+
+    def die(name: str) -> None:
+        lock = client.lock(name, wait=30)
+        raise RuntimeError(lock.token)
+
+    async def die_in_task() -> None:
+        die("task")
+
+    async def run_task() -> None:
+        await asyncio.gather(die_in_task(), return_exceptions=True)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pool.submit(die, "job")
+    asyncio.run(run_task())
+    gc.collect()
+    for name in "job", "task":
+        rival.lock(name, wait=30).release()
+
+
+def case_a_stall_names_its_remedy(service: Service) -> None:
+    service.start()
+    client = service.client(term=0.5)
+    if not client.native:
+        with unittest.TestCase().assertLogs("driftlock") as logged, client.lock("job", wait=30) as lock:
+            ctypes.PyDLL(None).sleep(2)  # keeps the interpreter's lock
+            until("it is logged", lambda: any("install libdriftlock" in line for line in logged.output))
+            assert not lock.still_held()
 
 
 def case_frameworks(service: Service) -> None:

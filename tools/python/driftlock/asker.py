@@ -3,6 +3,7 @@
 import asyncio
 import sys
 import threading
+import weakref
 from concurrent.futures import thread as pool
 from contextvars import ContextVar
 
@@ -11,7 +12,8 @@ _threads = threading.local()
 # A context keeps every variable that was ever set in it, so variables are used again.
 _spare_variables: list[ContextVar[object]] = []
 # The caller's thread, its task in an event loop, and its job in a ThreadPoolExecutor. These are objects, not ids:
-# the system reuses the id of a finished thread.
+# the system reuses the id of a finished thread. Task and job are weak references: if one dies of an exception, the
+# traceback would keep its Lock.
 Runner = tuple[object, object, object]
 
 
@@ -20,12 +22,15 @@ def current_runner() -> Runner:
     job = None
     while frame is not None:
         if frame.f_code is _JOB:
-            job = frame.f_locals["self"]
+            variables = frame.f_locals
+            job = weakref.ref(variables["self"])
+            if isinstance(variables, dict):  # a copy that the frame keeps, before Python 3.13
+                variables.clear()
             break
         frame = frame.f_back  # type: ignore[assignment]
     loop = asyncio._get_running_loop()  # None if no event loop runs in this thread
     task = None if loop is None else asyncio.current_task(loop)
-    return _threads.__dict__.setdefault("identity", object()), task, job
+    return _threads.__dict__.setdefault("identity", object()), task and weakref.ref(task), job
 
 
 class Asker:

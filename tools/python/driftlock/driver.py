@@ -29,6 +29,7 @@ from .work import LAST_ANSWER_NS, NO_WORK, Work, work_of
 _LOG = logging.getLogger("driftlock")
 _POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
 _IDLE_NS = 1000 * MS
+_STALL_NS = 500 * MS
 _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
              Status.DENIED: "it requires encryption, which needs the Python package `cryptography`, or libdriftlock",
              Status.BAD_VERSION: "it is too old to encrypt, or to resume locks: this client needs a newer node"}
@@ -243,7 +244,7 @@ class Driver:
 
     def _turn(self) -> None:
         core, context = self.core, self.core.context
-        core.set_time(clocks.local_ns(), clocks.tai_ns())
+        core.set_time(began_ns := clocks.local_ns(), clocks.tai_ns())
         if context.now_ns >= self._limit_ns:
             self._end_overlong_holds()
         self._take_work()
@@ -259,6 +260,14 @@ class Driver:
             self.opened.set()
         if not core.is_closed():
             self._receive(max(wake_ns - clocks.local_ns(), 0))
+            self._check_stall(clocks.local_ns() - max(wake_ns, began_ns))
+
+    def _check_stall(self, late_ns: int) -> None:
+        if late_ns > _STALL_NS and any(share.acquire.holds and not share.is_over and share.left_ns() == 0
+                                       for share in list(self._shares)):
+            _LOG.warning("a lease has run out, because its renewal could not run for %.1f s. If a long call kept the "
+                         "interpreter's lock, install libdriftlock or a wheel that contains it, or ask for a longer "
+                         "term", late_ns / 1e9)
 
     def _take_work(self) -> None:
         for work in self._mailbox.take_all():
