@@ -86,7 +86,7 @@ test('lease_vectors_python', find_program('python3'),
 test('encryption_vectors_python', find_program('/usr/bin/python3'),
   args: files('../protocol/check_encryption.py', '../../docs/encryption-vectors.json'), env: python_path, suite: 'unit')
 
-foreach name : ['python_core']
+foreach name : ['python_core', 'python_surface']
   test(name, find_program('python3'), args: files('python' / name + '_test.py'), env: python_path, suite: 'unit',
     timeout: 120)
 endforeach

@@ -8,8 +8,8 @@ import os
 import threading
 import time
 import weakref
-from collections.abc import AsyncIterator, Iterator
-from typing import Any
+from collections.abc import AsyncIterator, Iterable, Iterator
+from typing import Any, Self
 
 from . import election, green, kept, least_hold, protocol, split_group, wire
 from .arguments import LockRequest, duration_ns, key_bytes, lock_mode, lock_request, name_bytes, number, text_name
@@ -248,7 +248,8 @@ class Client:
         self._grants.add(grant, lock, runner)
         return lock
 
-    def lock_all(self, keys, *, wait=0.0, mode=Mode.EXCLUSIVE):
+    def lock_all(self, keys: Iterable[str | bytes], *, wait: float | None = 0.0,
+                 mode: Mode | str = Mode.EXCLUSIVE) -> Locks:
         """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode."""
         wait = self._open_within(wait)
         if isinstance(keys, (str, bytes)):
@@ -317,13 +318,13 @@ class Client:
         self._check_usable()
         return self._backend.list_locks(name_bytes(prefix) if prefix not in ("", b"") else b"")
 
-    def held(self):
+    def held(self) -> list[wire.HeldLock]:
         """wire.HeldLock of every lock that this client's key holds, by whatever program: of all nodes in a
         cluster."""
         self._check_usable()
         return self._backend.held()
 
-    def close(self):
+    def close(self) -> None:
         """Ends its sessions, which releases all locks. In a process that was forked nothing of the parent's is
         ended. Leaders are told to stop, and are waited for first. On a leader's own thread it returns at once, and the
         close follows that leader's work."""
@@ -343,10 +344,10 @@ class Client:
         work_ns = max((max(each.grace_ns, self._options.patience_ns) for each in leaders), default=0)
         self._backend.join(min(timeout_s + work_ns / 1e9, threading.TIMEOUT_MAX))
 
-    def __enter__(self):
+    def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     def _is_open(self) -> bool:

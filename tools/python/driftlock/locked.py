@@ -3,11 +3,13 @@
 import functools
 import inspect
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from .blocks import ExitMethod, Reusable
 from .errors import WrongArgument
 from .locks import Lock
+
+_Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
 class Locked(Reusable):
@@ -19,7 +21,7 @@ class Locked(Reusable):
         self._lock, self._lock_async, self._key = lock, lock_async, key
         self._options: dict[str, Any] = {**options, "wait": wait}
 
-    def __call__(self, function: Callable[..., Any]) -> Callable[..., Any]:
+    def __call__(self, function: _Function) -> _Function:
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise WrongArgument("a generator runs after its call has returned, when the lock is released: "
                                 "use `with client.locked(...)` inside it")
@@ -29,13 +31,13 @@ class Locked(Reusable):
             async def run_async(*arguments: Any, **named: Any) -> Any:
                 async with self:
                     return await function(*arguments, **named)
-            return run_async
+            return cast(_Function, run_async)
 
         @functools.wraps(function)
         def run(*arguments: Any, **named: Any) -> Any:
             with self:
                 return function(*arguments, **named)
-        return run
+        return cast(_Function, run)
 
     def __enter__(self) -> Lock:
         return self._keep(self._statement(), self._lock(self._key, **self._options))

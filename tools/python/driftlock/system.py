@@ -10,6 +10,7 @@ from .errors import DriftlockError
 
 IS_LINUX = sys.platform == "linux"  # only Linux has an agent, and a clock for TAI
 HAS_FILE_MODES = sys.platform != "win32"
+SIGNALS_END_WAITS = sys.platform != "win32"  # there Ctrl-C is noticed only after the wait for a threading.Lock
 _SIOCOUTQ = 0x5411
 
 
