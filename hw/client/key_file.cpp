@@ -9,7 +9,9 @@
 #include <charconv>
 #include <cstring>
 #include <fstream>
+#include <sstream>
 #include <string_view>
+#include <unordered_set>
 #include <utility>
 
 #include "hw/client/toml_file.hpp"
@@ -283,14 +285,12 @@ Result<std::vector<ClientKey>> load_key_file(const std::string& path) {
   const toml::array* clients = file.value()["client"].as_array();
   if (clients == nullptr) return Error{path + ": no [[client]] in it"};
   if (const Status top = check_top_level(path, file.value()); !top.ok()) return top.error();
+  std::unordered_set<std::uint64_t> ids;
   for (const toml::node& node : *clients) {
     Result<ClientKey> client = read_client(path, node);
     if (!client.ok()) return client.error();
-    for (const ClientKey& other : keys) {
-      if (other.id == client->id) {
-        return Error{path + ": two clients have the id " + std::to_string(other.id)};
-      }
-    }
+    if (!ids.insert(client->id).second)
+      return Error{path + ": two clients have the id " + std::to_string(client->id)};
     keys.push_back(std::move(client).value());
   }
   return keys;
@@ -315,7 +315,9 @@ Result<std::vector<SecretKey>> load_shared_keys(const std::string& path) {
   if (!secret.ok()) return secret.error();
   std::vector<SecretKey> keys;
   bool digits = true;
-  std::ifstream file(path);
+  const Result<std::string> text = read_small_file(path, 1);
+  if (!text.ok()) return text.error();
+  std::istringstream file(text.value());
   for (std::string line; digits && std::getline(file, line);) {
     line.erase(line.find_last_not_of(" \t\r") + 1);
     if (line.empty()) continue;

@@ -219,7 +219,7 @@ func handleOf(lock claim, token, secret uint64) string {
 
 // operationOn returns an operation on the kept lock, with the secret as its argument.
 func operationOn(handle string) (*operation, error) {
-	if parts := handleForm.FindStringSubmatch(handle); parts != nil {
+	if parts := handleForm.FindStringSubmatch(strings.TrimSpace(handle)); parts != nil {
 		namespace, badNamespace := strconv.ParseUint(parts[1], 10, 16)
 		token, badToken := strconv.ParseUint(parts[2], 10, 64)
 		secret, _ := strconv.ParseUint(parts[3], 16, 64)

@@ -25,7 +25,7 @@ func TestAKeptLockOutlivesItsClient(t *testing.T) {
 	equal(t, []any{state.IsKept, state.Holder.Value}, []any{true, "why"})
 	equal(t, must(other.List(background, "kept/")),
 		[]LockInUse{{Name: "kept/a b", Holders: 1, Token: lock.Token(), IsKept: true}})
-	equal(t, other.ExtendKept(background, handle, 2*time.Hour), nil)
+	equal(t, other.ExtendKept(background, handle+"\r\n", 2*time.Hour), nil)
 	equal(t, other.ExtendKept(background, handle, 31*24*time.Hour) != nil, true)
 	equal(t, other.ReleaseKept(background, "dlk1:x") != nil, true)
 	equal(t, other.ReleaseKept(background, handle), nil)

@@ -59,6 +59,9 @@ Result<wire::Reply> ask_to_store(Client& client, wire::Op op, const client::Lock
 }  // namespace
 
 Result<KeptHandle> KeptHandle::parse(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\n";  // as a handle has that was read from a file
+  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+  text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
   KeptHandle handle;
   std::string_view rest = text.substr(std::min(text.size(), kHandlePrefix.size()));
   if (text.starts_with(kHandlePrefix) && take_field(rest, handle.name.namespace_id, 10) &&

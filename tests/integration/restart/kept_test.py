@@ -75,8 +75,8 @@ def case_handles(service):
     client = service.client()
     taken = service.ask(1, "lock", "a b%", "--detach", "--term", "2s")
     handle = taken["handle"]
-    client.extend_kept(handle, 4)
-    end_ns = service.ask(1, "keep", "--handle", handle, "--term", "1s")["kept_until_ns"]
+    client.extend_kept(handle + "\n", 4)
+    end_ns = service.ask(1, "keep", "--handle", handle + "\n", "--term", "1s")["kept_until_ns"]
     assert end_ns > taken["lease_end_ns"] + 1_000_000_000, "a shorter time changes nothing"
     fields = handle.split(":")
     raises(driftlock.LockLost, "a b%", client.release_kept, ":".join([*fields[:3], "0" * 16, fields[4]]))

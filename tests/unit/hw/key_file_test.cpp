@@ -43,8 +43,8 @@ TEST_F(SharedKeyFile, NestingIsLimitedButDotsInStringsAndCommentsAreNot) {
 // One file is what cluster.key_file and gossip.key_file name by default; they used to want it in
 // two formats.
 TEST_F(SharedKeyFile, SharedKeyIsDigitsOrAKeyFile) {
-  for (const std::string& text :
-       {digits_ + "\n", digits_, client_, "# made by keygen\n" + client_}) {
+  for (const std::string& text : {digits_ + "\n", digits_, "\xEF\xBB\xBF" + digits_ + "\r\n",
+                                  client_, "# made by keygen\n" + client_}) {
     write(text);
     const auto keys = load_shared_keys(path_);
     ASSERT_TRUE(keys.ok()) << text << keys.error().message;

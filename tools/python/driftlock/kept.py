@@ -64,7 +64,7 @@ def handle_of(hold: HoldName, kept: protocol.StoreReply) -> str:
 
 
 def _parse(handle: str) -> tuple[HoldName, int]:
-    found = _HANDLE.fullmatch(handle) if isinstance(handle, str) else None
+    found = _HANDLE.fullmatch(handle.strip()) if isinstance(handle, str) else None
     if found is None or int(found[1]) > 0xFFFF:
         raise WrongArgument("this is not the handle of a kept lock, which begins with dlk1:")
     return HoldName(int(found[1]), urllib.parse.unquote_to_bytes(found[4]), int(found[2])), int(found[3], 16)
