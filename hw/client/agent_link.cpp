@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 
 #include "hw/os/monotonic_time.hpp"
 #include "hw/os/not_cancellable.hpp"
@@ -22,6 +23,18 @@ namespace {
 ino_t inode_of(int descriptor) {
   struct stat status {};
   return fstat(descriptor, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
+}
+
+// A will lets its reader end the client's sessions. In a folder that anybody can write, anybody may
+// have made the socket.
+bool may_trust(int socket, const std::string& path) {
+  ucred peer{};
+  socklen_t size = sizeof(peer);
+  if (getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return false;
+  if (peer.uid == 0 || peer.uid == geteuid()) return true;
+  struct stat folder {};
+  return stat(("./" / std::filesystem::path(path)).parent_path().c_str(), &folder) == 0 &&
+         ((folder.st_mode & S_IWOTH) == 0 || folder.st_uid == peer.uid);
 }
 
 bool send_will(int socket, const Will& will, std::span<const int> descriptors) {
@@ -136,7 +149,8 @@ bool AgentLink::reach_agent() {
   if (path == paths_.end() || !fill_address(address, *path)) return false;
   socket_ = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   inode_ = inode_of(socket_);
-  if (connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0)
+  if (connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 ||
+      !may_trust(socket_, *path))
     disconnect();
   return socket_ >= 0;
 }

@@ -344,5 +344,34 @@ def case_restless(service):
     assert set(ends) <= {0, -signal.SIGKILL} and died > 0, ends
 
 
+def case_a_stranger_gets_no_will(service):
+    """The listener is another user's. It gets wills only once the folder shows that it may listen there."""
+    service.start()
+    point_at(service)
+    folder = service.folder / "public"
+    folder.mkdir()
+    folder.chmod(0o1777)
+    os.environ["DRIFTLOCK_AGENT"] = str(folder / "socket")
+    listener = service.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET))
+    listener.bind(os.environ["DRIFTLOCK_AGENT"])
+    os.seteuid(4782)
+    listener.listen(1000)
+    os.seteuid(0)
+    listener.settimeout(60)
+    started = start_actors(service)
+
+    def callers(gets_will):
+        seen = set()
+        while len(seen) < len(started):
+            with listener.accept()[0] as caller:
+                has_will = bool(caller.recv(4096))
+                assert gets_will or not has_will
+                if has_will == gets_will:
+                    seen.add(caller.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    callers(gets_will=False)
+    folder.chmod(0o755)
+    callers(gets_will=True)
+
+
 if __name__ == "__main__":
     run_cases(globals())

@@ -5,6 +5,7 @@ package driftlock
 
 import (
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -122,6 +123,20 @@ func (a *agentLink) reachAgent() bool {
 	return a.inode != 0
 }
 
+// mayTrust: a will lets its reader end the client's sessions. In a folder that anybody can write, anybody may have made
+// the socket.
+func mayTrust(socket int, path string) bool {
+	peer, err := unix.GetsockoptUcred(socket, unix.SOL_SOCKET, unix.SO_PEERCRED)
+	if err != nil {
+		return false
+	}
+	if peer.Uid == 0 || int(peer.Uid) == os.Geteuid() {
+		return true
+	}
+	var folder unix.Stat_t
+	return unix.Stat(filepath.Dir(path), &folder) == nil && (folder.Mode&unix.S_IWOTH == 0 || folder.Uid == peer.Uid)
+}
+
 func dialAgent() (socket int, ok bool) {
 	path := agentPath()
 	if path == "none" {
@@ -131,7 +146,7 @@ func dialAgent() (socket int, ok bool) {
 	if err != nil {
 		return 0, false
 	}
-	if unix.Connect(socket, &unix.SockaddrUnix{Name: path}) != nil {
+	if unix.Connect(socket, &unix.SockaddrUnix{Name: path}) != nil || !mayTrust(socket, path) {
 		unix.Close(socket)
 		return 0, false
 	}

@@ -5,6 +5,8 @@ import contextlib
 import hashlib
 import os
 import socket
+import stat
+import struct
 
 from . import protocol, system
 from .addresses import Endpoint, is_ipv6
@@ -48,6 +50,16 @@ def _socket_for_agent() -> socket.socket:
         return socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     both.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
     return both
+
+
+def _may_trust(agent: socket.socket, path: str) -> bool:
+    """A will lets its reader end the client's sessions. In a folder that anybody can write, anybody may have made the
+    socket."""
+    _, user, _ = struct.unpack("iII", agent.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    if user in (0, os.geteuid()):
+        return True
+    folder = os.stat(os.path.dirname(path) or ".")
+    return not folder.st_mode & stat.S_IWOTH or folder.st_uid == user
 
 
 class AgentLink:
@@ -106,7 +118,9 @@ class AgentLink:
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._inode = os.fstat(self._socket.fileno()).st_ino
         self._socket.setblocking(False)
-        self._socket.connect(self._named or agent_path())
+        self._socket.connect(path := self._named or agent_path())
+        if not _may_trust(self._socket, path):
+            raise PermissionError(path)
         return self._socket
 
     def _is_stuck(self, agent: socket.socket, now_ns: int) -> bool:
