@@ -69,7 +69,7 @@ def tokens_in_sessions(service: Service, server: str = "127.0.0.1:4780") -> set[
 
 
 def case_own_tests(service: Service) -> None:
-    service.start()
+    service.start(namespaces__rules=runtimes.OWN_TESTS_RULES)
     point_at(service)
     with lossy():
         if IS_GO:
@@ -80,7 +80,7 @@ def case_own_tests(service: Service) -> None:
 
 def case_groups_over_three_nodes(service: Service) -> None:
     service.start_etcd()
-    service.three_nodes()
+    service.three_nodes(namespaces__rules=runtimes.OWN_TESTS_RULES)
     point_at(service)
     if IS_GO:
         print(go(WORK, "test", "-vet=off", "-count=1", "-timeout=200s", "-tags", "node", "-run", "Transfers|Watch"))

@@ -45,6 +45,9 @@ def holder(work: pathlib.Path, client: str, *options: str) -> list[object]:
     return [*java(work), *options, "driftlock.Holder"]
 
 
+OWN_TESTS_RULES = "60: hold_max_ms=3600000"  # the node of own_tests() needs these
+
+
 def own_tests(work: pathlib.Path, client: str, *options: str) -> str:
     if client == "node":
         return call("timeout", 400, *node(work), NODE / "test/locks.test.mjs")

@@ -74,7 +74,7 @@ def case_on_another_system(service: Service) -> None:
 
 def case_own_tests(service: Service) -> None:
     """With these leases, a lock that leaks makes a test hang."""
-    start(service, **LONG_TERM)
+    start(service, namespaces__rules=runtimes.OWN_TESTS_RULES, **LONG_TERM)
     print(runtimes.own_tests(WORK, CLIENT))
 
 
@@ -88,7 +88,7 @@ def case_virtual_threads(service: Service) -> None:
     """On one carrier, which a pinned wait would block for ever."""
     if int(re.search(r"\d+", call(os.environ.get("JAVA", "java"), "--version"))[0]) < 21:
         skip("virtual threads need Java 21: name such a `java` in JAVA")
-    start(service, **LONG_TERM)
+    start(service, namespaces__rules=runtimes.OWN_TESTS_RULES, **LONG_TERM)
     print(runtimes.own_tests(WORK, CLIENT, "-Dvirtual=true", "-Djdk.virtualThreadScheduler.maxPoolSize=1",
                              "-Djdk.virtualThreadScheduler.parallelism=1"))
 

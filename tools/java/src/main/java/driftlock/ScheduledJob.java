@@ -2,7 +2,6 @@ package driftlock;
 
 import java.time.Duration;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -10,8 +9,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /** The lock of one run of a job; see {@link ScheduledLocks}. */
 final class ScheduledJob {
   private static final Duration PAUSE = Duration.ofMillis(500);
-  // The node or the namespace never keeps a lock for that long.
-  private static final Set<String> NEVER_KEPT = Set.of("too_long", "bad_version");
+  private static final Duration KEPT_MAX = Duration.ofDays(30);
 
   private final Session session;
   private final Lease lease;
@@ -44,11 +42,12 @@ final class ScheduledJob {
     }
   }
 
+  /** Throws if the namespace's longest hold is too short: the job would go on without its lock. */
   private String keep() {
     try {
-      return lease.keep(atMost);
+      return lease.keep(atMost.compareTo(KEPT_MAX) > 0 ? KEPT_MAX : atMost);
     } catch (DriftlockException error) {
-      if (!NEVER_KEPT.contains(error.code())) {
+      if (!"bad_version".equals(error.code())) {
         throw error;
       }
       Session.LOG.log(System.Logger.Level.WARNING,

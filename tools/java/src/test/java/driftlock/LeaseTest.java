@@ -202,6 +202,16 @@ final class LeaseTest extends WithNode {
   }
 
   @Test
+  void aScheduledJobDoesNotStartIfItCouldOutlastItsNamespacesLongestHold() {
+    try (Client limited = Client.builder().namespace(60).connect()) {
+      ScheduledLocks locks = new ScheduledLocks(limited);
+      Instant now = Instant.EPOCH;
+      Executable twoHours = () -> locks.tryLock(name, now, now.plusSeconds(7200), now);
+      assertEquals("too_long", assertThrows(DriftlockException.class, twoHours).code());
+    }
+  }
+
+  @Test
   void badInputNamesItsCause() {
     assertFails(IllegalArgumentException.class, "1 to 1024 bytes, not 0", () -> client.lock(""));
     assertFails(IllegalArgumentException.class, "not 1026", () -> client.acquireAsync("é".repeat(513), SHARED));
