@@ -113,7 +113,7 @@ bool waits_idly(const std::string& thread_folder) {
   return std::ranges::count(kIdleCalls, call) != 0;
 }
 
-void add_activity(pid_t pid, Activity& activity) {
+void add_activity(pid_t pid, TreeActivity& activity) {
   for (const pid_t thread : threads_of(pid)) {
     const std::string folder = thread_folder(pid, thread);
     const char state = read_stat_fields(folder).state;
@@ -162,8 +162,8 @@ void continue_descendants(pid_t root, const std::function<bool(pid_t)>& is_spare
   signal_if(root, SIGCONT, [&](pid_t pid, const StatFields&) { return !is_spared(pid); });
 }
 
-Activity activity_below(pid_t root, const std::function<bool(pid_t)>& is_spared) {
-  Activity activity;
+TreeActivity activity_below(pid_t root, const std::function<bool(pid_t)>& is_spared) {
+  TreeActivity activity;
   signal_if(root, 0, [&](pid_t pid, const StatFields&) {
     if (!is_spared(pid)) add_activity(pid, activity);
     return false;

@@ -22,14 +22,14 @@ void signal_descendants(pid_t root, int signal, pid_t group = 0);
 void stop_descendants(pid_t root, const std::function<bool(pid_t)>& is_spared);
 void continue_descendants(pid_t root, const std::function<bool(pid_t)>& is_spared);
 
-struct Activity {
+struct TreeActivity {
   bool has_stopped = true;  // every thread
   bool is_amid_call =
       false;  // a thread waits within a system call that will go on, as a write does
   int threads = 0;
   Nanoseconds used_ns = 0;  // of processor time
 };
-[[nodiscard]] Activity activity_below(pid_t root, const std::function<bool(pid_t)>& is_spared);
+[[nodiscard]] TreeActivity activity_below(pid_t root, const std::function<bool(pid_t)>& is_spared);
 
 // Whether this process has a child, ended or not. If a subreaper has none, it has no descendant.
 [[nodiscard]] bool has_children();

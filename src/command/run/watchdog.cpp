@@ -107,7 +107,7 @@ Watchdog::Freeze Watchdog::check_freeze(pid_t root) {
   constexpr Nanoseconds kIdlePerThreadNs = 100 * kMicrosecond;
   if (is_freeze_confirmed_) return Freeze::kConfirmed;
   const bool has_frozen = group_ && group_->has_frozen();
-  const Activity job =
+  const TreeActivity job =
       activity_below(root, [&](pid_t pid) { return has_frozen && group_->contains(pid); });
   is_freeze_confirmed_ = job.has_stopped;
   if (is_freeze_confirmed_) return Freeze::kConfirmed;
