@@ -148,12 +148,13 @@ TEST_F(EngineResume, AfterASilenceTheWaiterThatIsBackFirstWaits) {
 }
 
 TEST_F(EngineResume, TheTimeToReturnIsGivenOnceHoweverManySilencesFollow) {
-  rival_waits();
   for (int round = 0; round < 2; ++round) {
     EXPECT_FALSE(has_rival_won());
     pass(2 * kSecond);
-    live(kSecond);
+    EXPECT_EQ(acquire(rival_, "x", kSecond).status, Status::kQueued);
+    live(900 * kMillisecond);
     store();
+    live(200 * kMillisecond);
   }
   EXPECT_TRUE(has_rival_won());
 }
