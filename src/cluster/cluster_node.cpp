@@ -263,7 +263,7 @@ void ClusterNode::list_holders() {
     // After a lapse the slots may get new epochs, which frees holders that are not listed yet.
     const bool has_lapsed = member_.tenure().lease().lapsed();
     if (!listing_->is_done() && !has_lapsed) return;
-    if (listing_->whole() && !has_lapsed) {
+    if (listing_->whole() && !has_lapsed && !order->has_unknown_holders) {
       now_ = member_.now();  // the receiver's time to answer begins after the scan
       sender_.give(listing_->take(), now_);
     } else {

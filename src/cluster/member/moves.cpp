@@ -31,7 +31,8 @@ void Moves::see_members(std::vector<OwnerEndpoint> members, const ClockReading& 
 }
 
 std::optional<MoveOrder> Moves::find_due(const SlotMap& map, const NodeRecord& self,
-                                         bool may_balance, const ClockReading& now) {
+                                         bool may_balance, const ClockReading& now,
+                                         bool must_leave) {
   // Nothing goes from one lcore of a node to another.
   const auto is_not_mine = [&](const SlotMove& move) {
     return map.slots[move.slot].owner.node != self.id || move.to.node == self.id;
@@ -42,12 +43,17 @@ std::optional<MoveOrder> Moves::find_due(const SlotMap& map, const NodeRecord& s
   const bool balances =
       self.state == NodeState::kDraining || (options_.rebalance && may_balance && settled);
   if (moves.empty() && !members_.empty() && balances) moves = placement_.balancing(map, members_);
-  // A slot that is still being reclaimed stays: its holders are not known yet.
-  std::erase_if(moves, [&](const SlotMove& move) {
-    return is_not_mine(move) || now.tai.earliest <= map.slots[move.slot].fresh_after_tai_ns();
-  });
+  std::erase_if(moves, is_not_mine);
+  // A slot that is still being reclaimed goes last, if at all: its holders are not known yet.
+  const auto is_reclaimed = [&](const SlotMove& move) {
+    return now.tai.earliest <= map.slots[move.slot].fresh_after_tai_ns();
+  };
+  const bool by_reclaim = must_leave && std::ranges::all_of(moves, is_reclaimed);
+  if (!by_reclaim) std::erase_if(moves, is_reclaimed);
   if (moves.empty()) return std::nullopt;
-  return first_order(map, moves, options_.move_slots_max);
+  MoveOrder order = first_order(map, moves, options_.move_slots_max);
+  order.has_unknown_holders = by_reclaim;
+  return order;
 }
 
 // Each new map voids the swaps, renewals and writes that other nodes have under way, and their

@@ -20,6 +20,7 @@ struct MoveOrder {
   OwnerEndpoint from;
   OwnerEndpoint to;
   std::vector<std::uint16_t> slots;
+  bool has_unknown_holders = false;  // so no list of holders is complete
 };
 
 // How a hand-over has ended. If the locks could not be sent, their holders reclaim them, and
@@ -45,8 +46,10 @@ class Moves {
   void see_members(std::vector<OwnerEndpoint> members, const ClockReading& now);
   // The next hand-over, without an id, if one is due. A drain and a move by hand do not depend on
   // `may_balance`.
+  // `must_leave`: this node cannot extend leases, so even slots with unknown holders go.
   [[nodiscard]] std::optional<MoveOrder> find_due(const SlotMap& map, const NodeRecord& self,
-                                                  bool may_balance, const ClockReading& now);
+                                                  bool may_balance, const ClockReading& now,
+                                                  bool must_leave = false);
   // Whether the map has been still for long enough that `self` may begin a hand-over.
   [[nodiscard]] bool is_turn_of(NodeId self, const SlotMap& map, Nanoseconds round_trip_ns,
                                 const ClockReading& now) const;

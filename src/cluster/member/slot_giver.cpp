@@ -93,7 +93,8 @@ void SlotGiver::consider_move(const ClockReading& now) {
   if (unfit_[kIsUnreached] && view_.recorded_state() != NodeState::kDraining)
     return;  // it will yield
   if (self_.state == NodeState::kUp && !moves_.is_turn_of(self_.id, map_, slowness_ns, now)) return;
-  std::optional<MoveOrder> order = moves_.find_due(map_, self_, is_quick, now);
+  std::optional<MoveOrder> order =
+      moves_.find_due(map_, self_, is_quick, now, unfit_[kDiskIsBehind]);
   if (!order) return;
   // Moving slots stand still until the coordinator answers, so it must have answered a moment ago.
   if (now.tai.earliest > saturating_add(requests_.answered_at(), options_.renew_ns))
