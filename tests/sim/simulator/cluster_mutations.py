@@ -184,7 +184,9 @@ CLUSTER_MUTATIONS = [
     ("read-by-the-set-clock", "a node whose clock was set forward first finds the others' leases over", [
         (STEADY, "std::min(slowest_shift(),", "std::min(MUTANT ? -jumped() : slowest_shift(),")]),
     ("clocks-not-compared", "a node that has rebooted reads deadlines by its time of day", [
-        (STEADY, "if (!has_begun()) return;", "if (MUTANT || !has_begun()) return;")]),
+        ("src/cluster/steady_time.hpp", "return lead_.most(", "return MUTANT ? -slowest_ns_ : lead_.most(")]),
+    ("unknown-holders-handed-over", "a slot whose holders are not known yet moves as if they were", [
+        ("src/cluster/member/moves.cpp", "holders = by_reclaim", "holders = !MUTANT && by_reclaim")]),
     ("past-not-dated-anew", "a node that finds its clock ahead keeps the deadlines that it has read before", [
         (JOIN, "  date_past(now);", "  if (!MUTANT) date_past(now);")]),
     ("other-coordinator-joined", "a node takes another coordinator for a restored one, though its peers renew", [
@@ -222,6 +224,7 @@ SEARCHES = {
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
     "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash --often 3 --kept-locks --keys 16 --duration 8",
     "clocks-not-compared": "--nodes 3 --faults node-crash --often 3 --wrong-reboots",
+    "unknown-holders-handed-over": "--nodes 3 --faults disk-stall,node-crash,client-pause,partition --often 4 --keys 4",
     "past-not-dated-anew": "--nodes 3 --faults node-crash,partition --often 3 --wrong-reboots",
     "swap-forgotten": "--nodes 3 --faults etcd-held,node-freeze,drain,move --often 3",
     "divided-group-believed": "--nodes 2 --faults grant-moved --often 5 --keys 3",

@@ -144,6 +144,24 @@ TEST(Moves, BalancingWaitsForAQuickCoordinatorButADrainDoesNot) {
   EXPECT_EQ(moves.order().slots.size(), options.move_slots_max);
 }
 
+TEST(Moves, ASlotWithUnknownHoldersMovesLastAndOnlyIfItMust) {
+  const MemberOptions options;
+  Notes notes;
+  Moves moves(options, notes);
+  SlotMap map;
+  map.version = 1;
+  for (SlotEntry& slot : map.slots) slot.owner = {2, 0};
+  map.slots[0].owner = map.slots[1].owner = {1, 0};
+  map.slots[0].leases_until_tai_ns = at(5000).tai.latest;
+  const NodeRecord self{.id = 1, .name = "n1"};
+  moves.want(0, {2, 0});
+  moves.want(1, {2, 0});
+  EXPECT_FALSE(moves.find_due(map, self, false, at(3000), true).value().has_unknown_holders);
+  map.slots[1].owner = {2, 0};
+  EXPECT_FALSE(moves.find_due(map, self, false, at(3000)));
+  EXPECT_TRUE(moves.find_due(map, self, false, at(3000), true).value().has_unknown_holders);
+}
+
 TEST(Moves, GiversBeginOneAfterTheOtherOnceTheMapIsStill) {
   const MemberOptions options;
   Notes notes;
