@@ -47,7 +47,7 @@ def case_restart(site):
     life = dict(zip(words[::2], words[1::2]))
     slot, end_ns = life["longer"].split(":")  # only who wants that lock waits
     assert (life["epoch"], int(end_ns)) == ("2", lease_end) and 0 <= int(slot) < 1024, recorded
-    assert int(life["horizon_tai_ns"]) < int(life["written"]), recorded
+    assert int(life["usual"]) < int(life["written"]) and int(life["horizon_tai_ns"]) == lease_end, recorded
     with site.daemon() as daemon:
         daemon.wait_for("^driftlockd ready")
         site.forget_detached()
