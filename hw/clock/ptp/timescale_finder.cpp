@@ -37,7 +37,8 @@ Result<Nanoseconds> TimescaleFinder::find(const ClockSample& phc,
   if (announced == AnnouncedScale::kKnownTai && says_tai) found_ns = 0;
   if (found_ns && (!to_tai_ns_ || has_jumped_ || (says_tai && found_ns == 0))) {
     to_tai_ns_ = found_ns;
-    has_jumped_ = false;
+    // A PHC that is still wrong confirms nothing: it may come back in small steps.
+    if (!kernel || std::abs(difference(phc, *kernel) + *found_ns) < kSecond) has_jumped_ = false;
   }
   if (to_tai_ns_) return *to_tai_ns_;
   if (says_tai) return Nanoseconds{0};  // if the kernel's clock differs, either may be wrong

@@ -251,6 +251,10 @@ std::uint64_t number_in(const char* variable, std::uint64_t otherwise) {
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
+TEST(SourceIncidents, APhcThatShowsUtcComesBackInSmallSteps) {
+  Incidents(2'007'291).run();
+}
+
 TEST(SourceIncidents, TheBoundContainsTheTrueTime) {
   const std::uint64_t first = number_in("INCIDENT_FIRST", 1);
   const std::uint64_t end = first + number_in("INCIDENT_SEEDS", 500);
