@@ -1,6 +1,6 @@
 package driftlock
 
-// What keeps two copies of a process apart.
+// These tests check that a node can tell the requests of two copies of a process apart.
 
 import (
 	"bytes"

@@ -12,12 +12,12 @@
 
 namespace driftlock {
 
-// What to add to a PHC's time to get TAI, by a kernel clock that is kept. None if the PHC is
-// neither near TAI nor near UTC.
+// Returns the offset from a PHC's time to TAI, judged by a synchronized kernel clock. Returns
+// nothing if the PHC is neither near TAI nor near UTC.
 [[nodiscard]] std::optional<Nanoseconds> find_timescale(Nanoseconds phc_less_kernel_tai_ns,
                                                         Nanoseconds tai_offset_ns);
 
-// What the PHC's keeper says of the timescale.
+// The timescale that the grandmaster announces, as ptp4l reports it.
 enum class AnnouncedScale : std::uint8_t {
   kNothing,    // no ptp4l speaks for the PHC
   kArbitrary,  // the grandmaster does not set ptpTimescale
@@ -30,7 +30,7 @@ class TimescaleFinder {
   TimescaleFinder(Nanoseconds tai_offset_ns, double ns_per_tick)
       : tai_offset_ns_(tai_offset_ns), ns_per_tick_(ns_per_tick) {}
 
-  // What to add to `phc` to get TAI. `kernel`: none if nothing keeps the kernel's clock.
+  // Returns the offset from `phc` to TAI. `kernel` is empty if that clock is not synchronized.
   // `announced_offset_ns`: the grandmaster's TAI - UTC; it counts only with kKnownTai.
   [[nodiscard]] Result<Nanoseconds> find(const ClockSample& phc,
                                          const std::optional<ClockSample>& kernel,
