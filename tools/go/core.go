@@ -210,12 +210,19 @@ func (c *core) tellSuccessors() {
 	if c.locking.holds.loose.size() > 0 {
 		return
 	}
+	mayTell := c.env.lockDelayMs == 0 || !c.locking.hasLostLocks // a lost lock is to stay taken for its delay
 	for _, node := range c.successors.all() {
 		c.successors.remove(node)
-		if c.env.lockDelayMs == 0 || !c.locking.hasLostLocks { // a lost lock is to stay taken for its delay
+		if mayTell {
 			c.submit(&operation{op: opReclaimComplete, node: node, argument: uint64(c.router.slots.version),
 				patienceNs: tellingNs})
 		}
+	}
+	for _, l := range c.router.links {
+		if l.awaitedLife != 0 && mayTell {
+			c.submit(&operation{op: opReclaimComplete, node: l.address, token: l.awaitedLife, patienceNs: tellingNs})
+		}
+		l.awaitedLife = 0
 	}
 }
 

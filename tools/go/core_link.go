@@ -35,6 +35,10 @@ type link struct {
 	openingSinceNs int64
 	mayOpenNs      int64
 	isClosing      bool
+
+	awaitedLife uint64 // a restarted single node waits for the session that this life had there
+	lastLife    uint64 // of the last session, unless a copy of this process has that session
+	lastEpoch   uint32
 }
 
 func (l *link) isSilent() bool {
@@ -88,6 +92,9 @@ func (l *link) checkLease() {
 func (l *link) endSession() {
 	s, calls := l.session, append([]*call(nil), l.session.calls...)
 	l.session = nil
+	if s.isShared {
+		l.lastLife = 0
+	}
 	for _, c := range calls {
 		s.finish(c)
 		l.outbox.remove(c)
@@ -169,6 +176,10 @@ func (l *link) takeOpening(s *session, refusal error) {
 			l.endSession()
 		}
 		l.session, l.mayOpenNs = s, nowNs+refusedMinNs
+		if s.epoch > l.lastEpoch && s.features&featureAwaitsReclaims != 0 {
+			l.awaitedLife = l.lastLife
+		}
+		l.lastLife, l.lastEpoch = s.life, s.epoch
 		l.describe(lockName{}, l.env.description)
 	}
 	l.opening, l.refusal = nil, refusal

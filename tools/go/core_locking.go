@@ -106,7 +106,7 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 	}
 	switch {
 	case o.op == opReclaimComplete:
-		r.add(reclaimCompleteRequest{mapVersion: uint32(o.argument)})
+		r.add(reclaimCompleteRequest{mapVersion: uint32(o.argument), formerLife: o.token})
 	case o.hold != nil:
 		r.add(holdRequest{token: o.hold.token})
 	case o.op != opQuery:

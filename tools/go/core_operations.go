@@ -23,7 +23,7 @@ type operation struct {
 	node       netip.AddrPort // whom to ask, if no lock is named
 	standsBy   bool           // acquire: as a candidate in an election
 	resizes    bool           // acquire: a semaphore in use with another size gets this one
-	token      uint64         // with argument and text, the fields of a textRequest
+	token      uint64         // with argument and text, the fields of a textRequest; or a former life
 	text       string
 	onDone     func()
 

@@ -23,7 +23,7 @@ type transmission struct {
 type session struct {
 	env             *environment
 	sealer          sealer
-	id              uint64
+	id, life        uint64
 	epoch, features uint32
 	termNs          int64
 	holdMaxNs       int64 // the namespace's longest hold; 0 = none

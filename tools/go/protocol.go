@@ -127,20 +127,21 @@ const (
 
 // What a node offers to a session.
 const (
-	featureSeparateHolds = 1 << 0
-	featureNamesClients  = 1 << 1
-	featurePacksGroups   = 1 << 2
-	featureEncrypts      = 1 << 3
-	featureGivesPasses   = 1 << 4
-	featureParksWaits    = 1 << 5
-	featureTellsHolds    = 1 << 6
-	featureReclaimsMany  = 1 << 7
-	featureHearsAgents   = 1 << 8
-	featureUsesAESGCM    = 1 << 9
-	featureTakesSegments = 1 << 10
-	featureAddsSlots     = 1 << 11
-	featureKeepsLocks    = 1 << 12
-	featureResumesHolds  = 1 << 13
+	featureSeparateHolds  = 1 << 0
+	featureNamesClients   = 1 << 1
+	featurePacksGroups    = 1 << 2
+	featureEncrypts       = 1 << 3
+	featureGivesPasses    = 1 << 4
+	featureParksWaits     = 1 << 5
+	featureTellsHolds     = 1 << 6
+	featureReclaimsMany   = 1 << 7
+	featureHearsAgents    = 1 << 8
+	featureUsesAESGCM     = 1 << 9
+	featureTakesSegments  = 1 << 10
+	featureAddsSlots      = 1 << 11
+	featureKeepsLocks     = 1 << 12
+	featureResumesHolds   = 1 << 13
+	featureAwaitsReclaims = 1 << 14
 )
 
 // The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key`
@@ -594,14 +595,17 @@ func decodeReclaimRequest(in []byte) (r reclaimRequest) {
 // reclaimCompleteRequest: Lets an owner stop waiting for this client.
 type reclaimCompleteRequest struct {
 	mapVersion uint32
+	formerLife uint64
 }
 
 func (r reclaimCompleteRequest) put(out []byte) {
 	le.PutUint32(out[16:], r.mapVersion)
+	le.PutUint64(out[24:], r.formerLife)
 }
 
 func decodeReclaimCompleteRequest(in []byte) (r reclaimCompleteRequest) {
 	r.mapVersion = le.Uint32(in[16:])
+	r.formerLife = le.Uint64(in[24:])
 	return r
 }
 

@@ -123,6 +123,7 @@ void ClusterCore::collect(Link& link, const LocalTime& now) {
   Event event;
   while (link.drain().next_event(event)) {
     if (event.kind == EventKind::kOpened) has_used_life_ = true;
+    if (link.core().awaited_life() != 0) reclaims_.note_restart();
     if (event.kind == EventKind::kLost || event.kind == EventKind::kNodeHint)
       change_life_if_free(now);
     if (event.kind == EventKind::kRevoked || event.locks != 0) reclaims_.note_loss();

@@ -24,6 +24,7 @@ void Reclaims::turn(const LocalTime& now) {
     for (const MovingLock& lock : std::exchange(undecided_, {})) abandon_hold(lock, now);
   }
   if (!successors_.empty()) tell_successors(now);
+  if (has_restarted_ && are_over()) tell_restarted(now);
   if (moved_ && are_over()) {
     moved_ = false;
     events_.push_back({.kind = EventKind::kReclaimed,
@@ -219,14 +220,28 @@ void Reclaims::find_successors(const LocalTime& now) {
   }
 }
 
+// A lost lock must stay taken for its lock delay, which "reclaim complete" would cut short.
+bool Reclaims::may_tell() const {
+  return options_.lock_delay_ms == 0 || !has_lost_locks_;
+}
+
+void Reclaims::tell_restarted(const LocalTime& now) {
+  has_restarted_ = false;
+  for (const auto& link : router_.links()) {
+    Operation word;
+    word.op = wire::Op::kReclaimComplete;
+    word.serial = link->drain().take_awaited_life();
+    if (word.serial != 0 && may_tell()) link->touch().submit(word, now);
+  }
+}
+
 void Reclaims::tell_successors(const LocalTime& now) {
   if (!are_over()) return;
   // A lock cannot be reclaimed while its slot has no known owner.
   if (std::ranges::find(router_.map().owners(), 0, &Endpoint::udp_port) !=
       router_.map().owners().end())
     return;
-  // A lost lock must stay taken for its lock delay, which "reclaim complete" would cut short.
-  if (options_.lock_delay_ms != 0 && has_lost_locks_) successors_.clear();
+  if (!may_tell()) successors_.clear();
   for (const Endpoint& successor : std::exchange(successors_, {})) {
     if (!is_among(router_.map().owners(), successor)) continue;
     Link& link = router_.reach(successor, now);

@@ -49,6 +49,8 @@ class Reclaims {
   // A session has reclaimed its locks. If this returns true, other reclaims are still under way,
   // and turn() reports kReclaimed once for all of them.
   [[nodiscard]] bool postpones_reclaimed();
+  // A link has found its single node restarted; see SessionCore::awaited_life().
+  void note_restart() { has_restarted_ = true; }
   void note_loss() { has_lost_locks_ = true; }
   void tell_lost(std::uint64_t token);
 
@@ -60,6 +62,8 @@ class Reclaims {
   void tell_suspended(std::uint64_t token);
   [[nodiscard]] Endpoint owner_of(const MovingLock& lock);
   void tell_successors(const LocalTime& now);
+  void tell_restarted(const LocalTime& now);
+  [[nodiscard]] bool may_tell() const;
 
   const SessionOptions& options_;
   Router& router_;
@@ -71,6 +75,7 @@ class Reclaims {
   Nanoseconds check_at_ns_ = kNever;   // of the locks that wait for a session
   bool moved_ = false;                 // locks are being reclaimed; kReclaimed follows
   bool has_lost_locks_ = false;
+  bool has_restarted_ = false;
 };
 
 }  // namespace driftlock::client

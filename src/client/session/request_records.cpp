@@ -111,6 +111,7 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
       break;
     case wire::Op::kReclaimComplete:
       wire::as<wire::ReclaimCompleteRequest>(record).map_version = operation.map_version;
+      wire::as<wire::ReclaimCompleteRequest>(record).former_life = operation.serial;
       break;
     case wire::Op::kPlace:
       wire::as<wire::LeaveRequest>(record).place = operation.token;

@@ -310,6 +310,9 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   session_.phase = Phase::kOpening;
   session_.sent.forget_all();  // late errors about the old session say nothing of the new one
   if (session_.epoch != header.epoch) session_.lease.forget_clock();
+  const std::uint64_t former_life = std::exchange(opened_life_, session_.options.life);
+  if (header.epoch > session_.epoch && (reply.features & wire::kAwaitsReclaims) != 0)
+    awaited_life_ = former_life;
   session_.epoch = header.epoch;
   learn_clock(header, moment, now);
   session_.channel = *channel;
@@ -368,6 +371,7 @@ void SessionCore::receive_hint(const wire::Header& header, const LocalTime& now)
 void SessionCore::lose(const LocalTime& now, SessionFate fate) {
   const bool closing = session_.phase == Phase::kClosing;
   // The locks of a shared session stay with the other copy.
+  if (fate == kIsShared) opened_life_ = 0;
   if (session_.options.may_resume() && !closing && fate != kIsShared) locking_.return_all(now);
   const std::size_t locks = locking_.held().size();
   session_.phase = Phase::kIdle;

@@ -108,6 +108,9 @@ class SessionCore {
     session_.options.life = life;
     opening_.begin_again(now);
   }
+  // Not 0 if a restarted single node waits for the session that this life had there.
+  [[nodiscard]] std::uint64_t awaited_life() const { return awaited_life_; }
+  [[nodiscard]] std::uint64_t take_awaited_life() { return std::exchange(awaited_life_, 0); }
   // See SessionOptions::added_term_ns.
   void set_term(Nanoseconds term_ns, Nanoseconds added_ns, const LocalTime& now) {
     session_.options.term_ns = term_ns;
@@ -213,6 +216,8 @@ class SessionCore {
   Introductions introductions_;
 
   wire::PassProof pass_proof_{};
+  std::uint64_t opened_life_ = 0;  // of the last session, unless a copy of this process has that
+  std::uint64_t awaited_life_ = 0;
   Nanoseconds hold_max_ns_ = 0;
   std::uint32_t hints_ = 0;  // "no such session", since the last authentic answer
   HolderState announced_ = HolderState::kLost;

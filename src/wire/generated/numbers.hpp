@@ -262,6 +262,8 @@ inline constexpr std::uint32_t kAddsSlots = 1U << 11;
 inline constexpr std::uint32_t kKeepsLocks = 1U << 12;
 // the node accepts `resume_root`, and the flag `resumes`
 inline constexpr std::uint32_t kResumesHolds = 1U << 13;
+// a single node has restarted, and accepts `former_life` in a reclaim_complete
+inline constexpr std::uint32_t kAwaitsReclaims = 1U << 14;
 
 // The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and
 // `names_in_key` apply.

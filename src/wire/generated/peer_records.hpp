@@ -111,7 +111,8 @@ struct [[gnu::packed, gnu::may_alias]] RosterHead {
   std::array<std::uint8_t, 1> reserved_1{};
   std::uint16_t from = 0;
   std::uint16_t to = 0;
-  // the number of entries that follow
+  // the number of entries that follow. After them, each entry that may hold any lock has a count
+  // and that many namespaces, all u16; none means all
   std::uint16_t count = 0;
   // the update has the changes after this version
   std::uint64_t after = 0;
@@ -141,7 +142,7 @@ struct [[gnu::packed, gnu::may_alias]] RosterEntryHead {
   std::int64_t until_ns = 0;
   // the session's longest term plus lock delay; 0: the session is not renewed
   std::int64_t term_ns = 0;
-  // the number of locks; 65535: the session may hold any lock
+  // the number of locks; 65535: the session may hold any lock in its namespaces
   std::uint16_t locks = 0;
 };
 static_assert(sizeof(RosterEntryHead) == 42);

@@ -152,7 +152,9 @@ struct [[gnu::packed, gnu::may_alias]] ReclaimCompleteFields {
   std::array<std::uint8_t, 5> reserved_11{};
   // the map by which the client has moved its locks
   std::uint32_t map_version = 0;
-  std::array<std::uint8_t, 12> reserved_20{};
+  std::array<std::uint8_t, 4> reserved_20{};
+  // with `awaits_reclaims`: the first 8 bytes of the nonce of the session before the restart
+  std::uint64_t former_life = 0;
 };
 static_assert(sizeof(ReclaimCompleteFields) == 21);
 using ReclaimCompleteRequest = RequestFor<Op::kReclaimComplete, ReclaimCompleteFields>;

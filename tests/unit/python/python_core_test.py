@@ -31,7 +31,7 @@ class Scripted(unittest.TestCase):
         lease = Lease(0, wire.Header(Kind.REPLY, 0, 0, self.now_ns, 0, 0, 1, 0, epoch), self.now_ns, self.now_ns)
         lease.extend(self.now_ns + TERM_NS)
         reply = wire.OpenReply(Status.OK, SLOTS, node[1], b"", b"", TERM_NS, 0, wire.SEPARATE_HOLDS)
-        self.core.router.link_to(node)._take_opening(Opened(reply, KEY, epoch, lease, self.core.context.key()))
+        self.core.router.link_to(node)._take_opening(Opened(reply, KEY, epoch, lease, self.core.context.key(), 1))
 
     def move(self, owner):
         version, self.core.router.wants_map = self.core.router.map.version + 1, False

@@ -53,6 +53,7 @@ TAKES_SEGMENTS = 1 << 10
 ADDS_SLOTS = 1 << 11
 KEEPS_LOCKS = 1 << 12
 RESUMES_HOLDS = 1 << 13
+AWAITS_RECLAIMS = 1 << 14
 
 # The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key` apply.
 TAKE_OVER = 1 << 0
@@ -613,7 +614,7 @@ class ReclaimRequest(NamedTuple):
         return cls._make(values)
 
 
-RECLAIM_COMPLETE_REQUEST_LAYOUT = struct.Struct("<BBBBIHB5xI12x64s")
+RECLAIM_COMPLETE_REQUEST_LAYOUT = struct.Struct("<BBBBIHB5xI4xQ64s")
 
 
 class ReclaimCompleteRequest(NamedTuple):
@@ -626,6 +627,7 @@ class ReclaimCompleteRequest(NamedTuple):
     namespace_id: int = 0
     key_length: int = 0
     map_version: int = 0
+    former_life: int = 0
     key: bytes = b""
 
     def pack(self) -> bytes:

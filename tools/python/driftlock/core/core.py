@@ -109,14 +109,20 @@ class Core:
 
     def _tell_successors(self) -> None:
         """docs/protocol.md, "Reclaim complete"."""
-        if not self._successors or self._holds.loose:
+        if self._holds.loose:
             return
-        successors, self._successors = self._successors, {}
-        if self.context.settings.lock_delay_ms and self._locking.has_lost_locks:
+        words = [Operation(Op.RECLAIM_COMPLETE, node=node, argument=self.router.map.version, patience_ns=_TELLING_NS)
+                 for node in self._successors]
+        self._successors.clear()
+        for link in self.router.links.values():
+            if link.awaited_life:
+                words.append(Operation(Op.RECLAIM_COMPLETE, node=link.address, token=link.awaited_life,
+                                       patience_ns=_TELLING_NS))
+                link.awaited_life = 0
+        if words and self.context.settings.lock_delay_ms and self._locking.has_lost_locks:
             return  # a lost lock must stay taken for its delay
-        for node in successors:
-            self._locking.submit(Operation(Op.RECLAIM_COMPLETE, node=node, argument=self.router.map.version,
-                                           patience_ns=_TELLING_NS))
+        for word in words:
+            self._locking.submit(word)
 
     # -- router.MapListener
 

@@ -42,6 +42,8 @@ class Link:
         self.session: Session | None = None
         self.wanted_until_ns = 0
         self.refusal = Status.OK  # of the last open
+        self.awaited_life = 0  # a restarted single node waits for the session that this life had there
+        self._last_opened = 0, 0  # the life and the epoch of the last session
         self._outbox = Outbox()
         self._opening: Opening | None = None
         self._opening_since_ns = NEVER
@@ -89,6 +91,8 @@ class Link:
 
     def _end(self, session: Session) -> None:
         calls, self.session = list(session.calls), None
+        if session.is_shared:
+            self._last_opened = 0, 0
         for call in calls:
             session.finish(call)
             self._outbox.remove(call)
@@ -154,6 +158,9 @@ class Link:
             if self.session:
                 self._end(self.session)
             self.session, self.refusal = Session(self._context, outcome), Status.OK
+            (life, epoch), self._last_opened = self._last_opened, (outcome.life, outcome.epoch)
+            if outcome.epoch > epoch and self.session.features & protocol.AWAITS_RECLAIMS:
+                self.awaited_life = life
             self._may_open_ns = now_ns + _REFUSED_MIN_NS
             self._context.separate_holds &= self.session.features & protocol.SEPARATE_HOLDS != 0
             self.describe({"text": self._context.settings.description})

@@ -99,7 +99,7 @@ class Locking:
         if op == Op.HELD:
             return {"page": operation.argument, "more_count": PAGE_RECORDS}
         if op == Op.RECLAIM_COMPLETE:
-            return {"map_version": operation.argument}
+            return {"map_version": operation.argument, "former_life": operation.token}
         if op in ACQUIRES:
             return self._acquire_fields(operation, wait_ns)
         if op in TEXT_REQUESTS:

@@ -21,6 +21,7 @@ class Opened(NamedTuple):
     epoch: int
     lease: Lease
     client_key: ClientKey
+    life: int
 
 
 class Opening:
@@ -65,7 +66,7 @@ class Opening:
         lease.extend(reply.lease_end_ns)
         aes_gcm = bool(reply.features & protocol.USES_AES_GCM)
         return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1]), aes_gcm) if self._share else key,
-                      header.epoch, lease, self._key)
+                      header.epoch, lease, self._key, int.from_bytes(self._nonce[:8], "little"))
 
     def _retry_encrypted(self) -> Status | None:
         try:

@@ -25,7 +25,7 @@ class Operation:
     node: Endpoint | None = None  # whom to ask, if no lock is named
     stands_by: bool = False  # acquire: as a candidate in an election
     resizes: bool = False  # acquire: a semaphore in use with another size gets this one
-    token: int = 0  # with `argument` and `text`, the fields of a protocol.TextRequest
+    token: int = 0  # with `argument` and `text`, the fields of a protocol.TextRequest; or a former life
     text: bytes = b""
     on_done: Callable[["Operation"], None] | None = None
 
