@@ -24,7 +24,7 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       disk_(options.member.term_default_ns),
       roster_(member_, engines_.rosters()),
       standby_(member_),
-      kept_writer_(member_, engines_, options.kept_alone),
+      kept_writer_(member_, engines_, options.store, options.kept_alone),
       kept_loader_(member_, engines_, kept_writer_, options.slicing.kept_page) {
   set_serve_until(kLongAgo);
   engines_.set_lease_horizon(kLongAgo);
@@ -245,7 +245,9 @@ void ClusterNode::tell_limits() {
       saturating_add(now_.tai.latest, lcore_of(0).engine->options().term_max_ns);
   engines_.set_lease_horizon(
       std::min(host_.disk_horizon(), told_.is_ousted ? sessions_until_ns : member_.horizon()));
-  const Nanoseconds serve_until_ns = is_held_back_ ? kLongAgo : member_.serve_until();
+  const Nanoseconds owned_ns =
+      lcore_of(0).engine->options().has_peers ? member_.serve_until() : kNever;
+  const Nanoseconds serve_until_ns = is_held_back_ ? kLongAgo : owned_ns;
   set_serve_until(told_.is_ousted ? sessions_until_ns : serve_until_ns);
 }
 

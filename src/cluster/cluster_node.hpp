@@ -24,7 +24,7 @@
 
 namespace driftlock::cluster {
 
-// The machine around a ClusterNode. No call blocks.
+// The machine around a ClusterNode. No call blocks. The defaults suit a node without peers.
 class ClusterHost {
  public:
   struct ClockVerdict {
@@ -35,18 +35,18 @@ class ClusterHost {
   virtual ~ClusterHost() = default;
   [[nodiscard]] virtual ClockReading now() const = 0;
   [[nodiscard]] virtual Nanoseconds uptime() const = 0;  // never steps
-  virtual void send(const Endpoint& to, std::vector<std::uint8_t> datagram) = 0;
+  virtual void send(const Endpoint& /*to*/, std::vector<std::uint8_t> /*datagram*/) {}
   virtual void ask_coordinator(const CoordinatorRequest& request) = 0;
   [[nodiscard]] virtual StoreRoom store_room() const { return StoreRoom::kPlenty; }
   virtual void log(const Note& note) = 0;
   // The lease horizon that is on the disk, and what to write there. The horizon of the peers raises
   // this node's. Both are steady times.
   [[nodiscard]] virtual Nanoseconds disk_horizon() const = 0;
-  virtual void remember(std::uint32_t epoch, std::uint64_t map_version,
-                        Nanoseconds horizon_of_peers_ns) = 0;
+  virtual void remember(std::uint32_t /*epoch*/, std::uint64_t /*map_version*/,
+                        Nanoseconds /*horizon_of_peers_ns*/) {}
   // The gossip of clocks.
-  [[nodiscard]] virtual ClockVerdict judge_clock(bool owns_slots) = 0;
-  virtual void gossip_with(const PeerList& peers) = 0;
+  [[nodiscard]] virtual ClockVerdict judge_clock(bool /*owns_slots*/) { return {}; }
+  virtual void gossip_with(const PeerList& /*peers*/) {}
 };
 
 struct ClusterNodeOptions {
@@ -60,6 +60,7 @@ struct ClusterNodeOptions {
   // False: the node compares no clocks, and keeps its slots whatever its clients and its disk do.
   bool has_safeguards = true;
   std::vector<std::string> kept_alone{};  // records of the kept locks from the node's time alone
+  StoreTraits store{};
 };
 
 // For NodeRecord::keys.

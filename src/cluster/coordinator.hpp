@@ -1,6 +1,6 @@
 // Coordinator: the place where a cluster's members, slot owners and epochs are written down, as a
-// store of keys with compare-and-swap. etcd v3 in src/node/etcd/etcd_coordinator.hpp, the
-// simulator's own with its faults, one process's memory in tests. Nothing here blocks: a request is
+// store of keys with compare-and-swap. etcd v3 in src/node/etcd/etcd_coordinator.hpp, and
+// LocalStore at a single node. Nothing here blocks: a request is
 // begun, its answer comes out of next() later, or an answer that none came.
 //
 // An implementation guarantees that a request whose answer is `reached` was applied atomically
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "src/base/time.hpp"
+#include "src/wire/wire.hpp"
 
 namespace driftlock::cluster {
 
@@ -65,6 +66,13 @@ class Coordinator {
   virtual ~Coordinator() = default;
   virtual void begin(const CoordinatorRequest& request) = 0;
   [[nodiscard]] virtual bool next(CoordinatorAnswer& answer) = 0;
+};
+
+// How a coordinator stores kept locks. The defaults are etcd's.
+struct StoreTraits {
+  std::size_t batch_max = 100;                      // etcd's default limit is 128 operations
+  wire::Obstacle obstacle = wire::Obstacle::kEtcd;  // what clients are told if it fails
+  bool has_steady_times = false;                    // it keeps the ends in this node's steady time
 };
 
 // The coordinator's free space for kept locks and values. The rest is for failovers.

@@ -91,21 +91,6 @@ void fill_duties(const Member& member, Duties& duties, std::uint16_t lcore) {
   });
 }
 
-void fill_duties(const LoneNode& node, Duties& duties, std::uint16_t lcore) {
-  duties.version = node.epoch;
-  duties.own_word = word_of({node.ipv4, node.ipv6}, 0, node.udp_port + lcore);
-  for (std::uint32_t i = 0; i < kSlotCount; ++i) {
-    const auto owner = static_cast<std::uint16_t>(i % node.lcores);
-    SlotDuty& duty = duties.slots[i];
-    duty.state = owner == lcore ? DutyState::kServed : DutyState::kForeign;
-    duty.awaits_kept = node.has_kept && owner == lcore;
-    duty.epoch = node.epoch + owner;
-    duty.leases_until_tai_ns = node.leases_before.of(static_cast<std::uint16_t>(i));
-    duty.owner = word_of({node.ipv4, node.ipv6}, 0, node.udp_port + owner);
-  }
-  write_map_bytes(duties, [&](std::uint32_t) { return node.ipv6; });
-}
-
 PeerList gossiping_peers(const Member& member) {
   std::vector<Peer> peers;
   for (const auto& [id, peer] : member.peers()) {

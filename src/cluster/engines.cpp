@@ -89,6 +89,7 @@ void Engines::set_duties(const Member& member, bool has_kept) {
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     auto duties = std::make_unique<Duties>();
     fill_duties(member, *duties, static_cast<std::uint16_t>(i));
+    if (!lcores_[i].engine->options().clustered) duties->version = 0;  // clients need no map
     awaiting_kept_ |= await_kept(lcores_[i].duties->get(), has_kept, *duties);
     finish_sweep_for(*duties, i);
     DutyTask task(duties.get());

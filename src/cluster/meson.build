@@ -1,6 +1,7 @@
 subdir('records')
 subdir('member')
 subdir('kept')
+subdir('single')
 
 cluster_lib = static_library('driftlock_cluster',
   'client_reach.cpp',
@@ -17,6 +18,7 @@ cluster_lib = static_library('driftlock_cluster',
   'steady_time.cpp',
   member_sources,
   cluster_kept_sources,
+  single_sources,
   link_whole: [cluster_records_lib],
   dependencies: [datapath_dep, gossip_dep])
 cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: [datapath_dep, gossip_dep])

@@ -84,8 +84,7 @@ void RosterSender::take_news() {
       changes_.erase(kept.version);
       if (kept.entry.lease.any_lock) --busy_sessions_;
       if (session->lease.any_lock) ++busy_sessions_;
-      const auto locks = std::span(session->locks).first(session->lock_count);
-      kept = {{session->lease, {locks.begin(), locks.end()}}, version_};
+      kept = {session->entry(), version_};
       changes_.emplace(version_, place);
     }
     source.unconfirmed.emplace_back(version_, source.taken);

@@ -32,7 +32,7 @@ class RosterSender {
 
   // For display: the number of nodes with a valid copy.
   [[nodiscard]] std::size_t standbys() const;
-  // The number of sessions whose silence would block all of this node's locks after a failover.
+  // The number of sessions whose silence would block a whole namespace after a failover.
   [[nodiscard]] std::size_t busy_sessions() const { return busy_sessions_; }
 
  private:

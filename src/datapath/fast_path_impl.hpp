@@ -23,8 +23,7 @@ std::size_t FastPath<P, C, O>::poll() {
   const std::uint64_t now_ticks = clock_.ticks();
   const auto view = clock_.view();
   const ClockReading now = view.at(now_ticks);
-  engine_.advance(now, received == kBurst,
-                  polled_ticks == 0 ? 0 : unread_ns(received, polled_ticks, now_ticks));
+  engine_.advance(now, polled_ticks == 0 ? 0 : unread_ns(received, polled_ticks, now_ticks));
 
   // Each stage runs over the whole burst, so that one datagram's cache misses hide behind another's
   // work.
@@ -291,7 +290,7 @@ template <Port P, Clock C, Observer O>
 bool FastPath<P, C, O>::may_hint() {
   constexpr double kPerSecond = 1000.0;
   constexpr double kAtOnce = 8192.0;
-  if (engine_.gauges().ready.read() == 0) return true;
+  if (engine_.expects_reclaims()) return true;
   if (hints_.take(clock_.nanoseconds(clock_.ticks()), kPerSecond, kAtOnce)) return true;
   counters_.errors_withheld.add();
   return false;

@@ -50,7 +50,10 @@ std::uint32_t EarlyGrants::make_on_release(std::uint32_t lock, std::uint32_t ses
 
 std::uint32_t EarlyGrants::add(std::uint32_t lock, std::uint32_t session, Nanoseconds end_ns,
                                const ClockReading& now) {
-  if (full() || !authority_.leases.covers(ledger_.sessions.at(session), lock, now)) return kNil;
+  std::array<std::uint8_t, wire::kKeyBytesMax> key;
+  const LockTable& locks = ledger_.locks;
+  const LockKey name{locks.namespace_of(lock), {key.data(), locks.copy_key(lock, key)}};
+  if (full() || !authority_.leases.covers(session, locks.hash(name), name)) return kNil;
   const std::uint32_t claim = holds_.grant(lock, session, kRwPermits, 0, now);
   if (claim == kNil) return kNil;
   out_.gauges.advances_made.add();

@@ -60,12 +60,11 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
                    options.term_default_ns <= options.term_max_ns);
 }
 
-void Engine::advance(const ClockReading& reading, bool saturated, Nanoseconds unread_ns) {
+void Engine::advance(const ClockReading& reading, Nanoseconds unread_ns) {
   // A lost bound may cover a step that is not counted yet, so no timer goes by it.
   static constexpr ClockReading kNoTime;
   const ClockReading& now = reading.state == ClockState::kLost ? kNoTime : reading;
   ledger_.trail.turn(now);
-  authority_.ownership.count_first_jumps(now);
   follow_clock(now);
   if (ledger_.resumes.is_in_use()) suspensions_.turn(now);
   sessions_.turn(now, unread_ns, kTimersPerTurn);
@@ -74,9 +73,6 @@ void Engine::advance(const ClockReading& reading, bool saturated, Nanoseconds un
     queues_.serve(now);
   });
   claims_.early.turn(now, kTimersPerTurn);
-  authority_.leases.survey(now, saturated, [&](LeaseHorizon& needed) {
-    authority_.ownership.add_leases_before(now, needed);
-  });
   queues_.serve(now);
   sessions_.give_back_claims(now);
   if (ledger_.kept.any()) kept_.turn(now, [&](KeptHold& hold) { suspensions_.check(hold, now); });
@@ -409,10 +405,9 @@ void Engine::set_duties(const Duties* duties) {
   }
 }
 
-bool Engine::inherit(std::uint16_t slot, std::span<const HandedClaim> holders, Duties* duties,
+bool Engine::inherit(std::uint16_t slot, std::span<const HandedClaim> holders, Duties& duties,
                      const ClockReading& now) {
-  if (now.state == ClockState::kLost || authority_.ownership.last_handed_over_end() == kNever)
-    return false;
+  if (now.state == ClockState::kLost) return false;
   const auto is_taken_in = [this](const HandedClaim& claim) {
     const std::uint64_t hash = ledger_.locks.hash(claim.name());
     return locking_.is_held(hash, claim.name(), claim.token) || transfers_.take_in(claim);
@@ -421,18 +416,25 @@ bool Engine::inherit(std::uint16_t slot, std::span<const HandedClaim> holders, D
     forget_taken_in(now);
     return false;
   }
-  if (duties != nullptr) duties->slots[slot].handed_over = true;
-  authority_.ownership.know_lone_holders(slot);
+  duties.slots[slot].handed_over = true;
+  authority_.ownership.review_duties();
   ledger_.vacancies.put_off();
   transfers_.follow_duties();
   return true;
 }
 
-void Engine::know_kept(const std::bitset<kSlotCount>& slots, Duties* duties) {
-  if (slots.all()) authority_.ownership.know_lone_kept();
-  for (std::size_t slot = 0; duties != nullptr && slot < kSlotCount; ++slot) {
-    if (slots[slot]) duties->slots[slot].awaits_kept = false;
+void Engine::follow_restart(Nanoseconds earlier_leases_end_ns,
+                            std::unique_ptr<ReclaimWindow>& window) {
+  authority_.ownership.follow_restart(earlier_leases_end_ns, window.get());
+  if (window != nullptr) open_window(window);
+  authority_.roster.hurry();
+}
+
+void Engine::know_kept(const std::bitset<kSlotCount>& slots, Duties& duties) {
+  for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
+    if (slots[slot]) duties.slots[slot].awaits_kept = false;
   }
+  authority_.ownership.review_duties();
   if (ledger_.waiters() != 0) ledger_.vacancies.put_off();
 }
 
@@ -469,10 +471,15 @@ void Engine::update_gauges(const ClockReading& now) {
   out_.gauges.tokens_given.set(authority_.ownership.tokens_given());
   ledger_.locks.expire_reserve(now.tai.earliest);
   out_.gauges.places_kept.set(ledger_.locks.reserve().kept());
-  const bool after_leases = now.tai.earliest > authority_.ownership.ready_after();
+  const SlotOwnership& ownership = authority_.ownership;
+  const Nanoseconds ready_after_ns = ownership.ready_after();
   out_.gauges.ready_after_tai_ns.set(
-      static_cast<std::uint64_t>(std::max<Nanoseconds>(0, authority_.ownership.ready_after())));
-  out_.gauges.ready.set(after_leases && authority_.ownership.may_grant(now) == Status::kOk ? 1 : 0);
+      static_cast<std::uint64_t>(std::max<Nanoseconds>(0, ready_after_ns)));
+  const bool is_ready = now.tai.earliest > ready_after_ns &&
+                        ownership.may_grant(now) == Status::kOk &&
+                        (!ownership.awaits_kept() || ledger_.options.has_peers);
+  out_.gauges.ready.set(is_ready ? 1 : 0);
+  expects_reclaims_ = !is_ready || now.tai.earliest <= ownership.earlier_leases_end();
 }
 
 }  // namespace driftlock

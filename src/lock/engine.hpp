@@ -29,6 +29,7 @@
 #include <optional>
 #include <span>
 
+#include "src/base/mark.hpp"
 #include "src/base/time.hpp"
 #include "src/lock/engine_gauges.hpp"
 #include "src/lock/engine_io.hpp"
@@ -47,10 +48,10 @@ class Engine {
   Engine(const EngineOptions& options, const Keyring& keyring, std::pmr::memory_resource* memory);
 
   // Cleans up: ended sessions' claims, expired leases, passed deadlines. Bounded work per call; to
-  // be called every turn of the loop. `saturated`: requests wait behind this turn's.
+  // be called every turn of the loop.
   // `unread_ns`: the age of the oldest request that may have arrived and is not handled yet. It is
   // needed only if judges_by_arrival().
-  void advance(const ClockReading& reading, bool saturated = false, Nanoseconds unread_ns = 0);
+  void advance(const ClockReading& reading, Nanoseconds unread_ns = 0);
   [[nodiscard]] bool judges_by_arrival() const { return ledger_.resumes.is_in_use(); }
 
   // Sessions, for the caller to authenticate with.
@@ -166,28 +167,21 @@ class Engine {
   [[nodiscard]] HoldTrail& trail() { return ledger_.trail; }
   [[nodiscard]] const Descriptions& descriptions() const { return ledger_.descriptions; }
 
-  // The lease horizon: no lease end is promised past it until it is raised.
-  // writer of the horizon: the node's state thread, once it is on disk; reader: the lcore.
-  void set_lease_horizon(const LeaseHorizon& horizon) { authority_.leases.set_horizon(horizon); }
-  void set_lease_horizon(Nanoseconds horizon_tai_ns) {
-    authority_.leases.set_horizon(LeaseHorizon(horizon_tai_ns));
-  }
-  void date_lease_horizon(Nanoseconds jumped_ns) { authority_.leases.date_horizon(jumped_ns); }
-  // Resolves EngineOptions::clock_in_doubt: how far the clock was stepped forward (negative: back)
-  // since earlier incarnations recorded their leases. writer: the node's state thread.
-  void set_clock_ahead(Nanoseconds by_ns) { authority_.ownership.set_ahead_before(by_ns); }
+  // No lease end is promised past the horizon, except to long sessions: see HorizonPlan. Both are
+  // steady times. writer: one thread for each, once the disk has it; reader: the lcore.
+  void set_lease_horizon(Nanoseconds horizon_ns) { authority_.leases.set_horizon(horizon_ns); }
+  void set_long_renewals(Nanoseconds until_ns) { authority_.leases.set_long_renewals(until_ns); }
   // The latest lease end that a client has asked for, promised or not. writer: the lcore.
   [[nodiscard]] Nanoseconds lease_end_wanted() const { return authority_.leases.end_wanted(); }
-  // The end of the leases that clients rely on; see Leases::survey(). writer: the lcore.
-  [[nodiscard]] LeaseHorizon leases_needed() const { return authority_.leases.needed(); }
-  [[nodiscard]] std::uint64_t lease_surveys() const { return authority_.leases.surveys(); }
-  // The lease ends of all holders and of earlier incarnations. Call it after the lcore has ended.
+  // The steady lease ends of all holders. Call it after the lcore has ended.
   [[nodiscard]] LeaseHorizon leases_given(const ClockReading& now) {
     follow_clock(now);  // it may have been set since the last turn
-    LeaseHorizon given = authority_.leases.given();
-    authority_.ownership.add_leases_before(now, given);
-    return given.later_by(-authority_.leases.jumped());
+    return authority_.leases.given().later_by(-authority_.leases.jumped());
   }
+  // Whether many clients may still have sessions of an earlier incarnation.
+  [[nodiscard]] bool expects_reclaims() const { return expects_reclaims_; }
+  // Called by a task, when a single node has joined. See SlotOwnership::follow_restart().
+  void follow_restart(Nanoseconds earlier_leases_end_ns, std::unique_ptr<ReclaimWindow>& window);
 
   // A single node's hand-over to its next incarnation. After the lcore has ended, bequeath() adds
   // each holder to the std::vector<HandedClaim> at list_of(slot), unless that is null.
@@ -204,10 +198,10 @@ class Engine {
     });
   }
   // Called by a task. Takes in all earlier holders of the slot, and grants there from now on.
-  // `duties`: the engine's, if it has any. False if nothing was done: the clock is not known yet,
+  // `duties`: the engine's. False if nothing was done: the clock is not known yet,
   // or a holder does not fit.
   [[nodiscard]] bool inherit(std::uint16_t slot, std::span<const HandedClaim> holders,
-                             Duties* duties, const ClockReading& now);
+                             Duties& duties, const ClockReading& now);
 
   // The number of the clock's steps so far.
   [[nodiscard]] unsigned clock_steps() const { return authority_.leases.clock_steps(); }
@@ -215,11 +209,11 @@ class Engine {
   // For the tasks of whoever stores kept locks.
   [[nodiscard]] KeptLocks& kept() { return kept_; }
   // Called by a task. The engine has loaded the kept locks of `slots`, and grants there from now
-  // on. `duties`: the engine's, if it has any.
-  void know_kept(const std::bitset<kSlotCount>& slots, Duties* duties);
+  // on. `duties`: the engine's.
+  void know_kept(const std::bitset<kSlotCount>& slots, Duties& duties);
 
-  // In a cluster: nothing is served and no lease extended after this time. writer: the cluster
-  // thread; reader: the lcore.
+  // Nothing is served and no lease extended after this time. writer: the cluster thread;
+  // reader: the lcore.
   void set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns = 0) {
     authority_.ownership.set_serve_until(until_ns, jumped_ns);
   }
@@ -276,7 +270,7 @@ class Engine {
   void follow_clock(const ClockReading& now) {
     const Nanoseconds set_by_ns = authority_.leases.look_at_clock(now);
     if (set_by_ns == 0) return;
-    authority_.ownership.clock_was_set(set_by_ns);
+    DRIFTLOCK_MARK("clock-set-back", set_by_ns < 0);
     sessions_.clock_was_set(set_by_ns);
     claims_.early.clock_was_set(set_by_ns);
     kept_.clock_was_set(set_by_ns);
@@ -317,6 +311,7 @@ class Engine {
   KeptRequests kept_requests_;
   Questions questions_;
   Answers answers_;
+  bool expects_reclaims_ = true;
 };
 
 }  // namespace driftlock

@@ -6,7 +6,6 @@
 
 #include "src/base/time.hpp"
 #include "src/lock/audit_event.hpp"
-#include "src/lock/failover/lease_horizon.hpp"
 #include "src/lock/namespaces.hpp"
 #include "src/lock/tables/lock_table.hpp"
 #include "src/lock/tables/session_table.hpp"
@@ -14,6 +13,8 @@
 #include "src/wire/mac.hpp"
 
 namespace driftlock {
+
+class RosterCopy;
 
 // A fencing token is an epoch followed by a counter of this many bits.
 inline constexpr int kTokenCounterBits = 40;
@@ -51,23 +52,15 @@ struct EngineOptions {
   // Until `earliest` is past it, leases of the previous incarnation may run and nothing fresh is
   // granted.
   Nanoseconds ready_after_tai_ns = kLongAgo;
-  // The same, for the locks of some slots.
-  std::vector<LeaseHorizon::SlotEnd> slots_ready_after;
-  // The clock may have been stepped since these ends were recorded. Nothing fresh is granted until
-  // Engine::set_clock_ahead() gives the step.
-  bool clock_in_doubt = false;
   // Nothing shows that the state directory is the newest: a client may know of a later epoch.
   bool past_unconfirmed = false;
-  // A single node has stored kept locks. It grants nothing until Engine::know_kept().
-  bool awaits_kept = false;
   std::uint64_t first_token = 1;  // within the epoch
-  // Other nodes rely on the published horizon, so it never falls and is the same for all slots.
-  bool horizon_only_rises = false;
-  // In a cluster, the engine serves the slots that set_duties() names, none at first, under their
-  // epochs.
+  // The engine tells clients of a slot map, and serves no slot before set_duties(). Otherwise it is
+  // the only owner, and may do without duties.
   bool clustered = false;
-  // The engine keeps a roster for the other nodes and uses theirs. Requires horizon_only_rises.
-  bool has_standby = false;
+  bool has_peers = false;             // other nodes may take over its slots
+  bool has_standby = false;           // the engine keeps a roster for those nodes, and uses theirs
+  RosterCopy* roster_copy = nullptr;  // for a single node's next incarnation; outlives the engine
   Nanoseconds long_wait_ns = 10 * kSecond;  // a hold that is waited for so long is a finding
   std::uint32_t service_tag = 0;            // tells former peers which cluster this node is in
   AuditRing* audit = nullptr;               // null: no audit log

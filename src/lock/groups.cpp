@@ -123,10 +123,8 @@ bool Groups::join(LockGroup& group, const GroupLock& member,
   const std::uint32_t predicted = waited ? 0 : predicted_us(request.predicted_release_ns);
   const bool free =
       !ledger_.locks.has_waiters(lock) && state.permits_used + member.permits <= state.permits_max;
-  // Check this even if the group has to wait: the standbys must learn that the session asks for
-  // locks.
-  const bool covered =
-      authority_.leases.covers(ledger_.sessions.at(group.session), member.name, now);
+  // Check this even if the group has to wait: the roster must list the lock.
+  const bool covered = authority_.leases.covers(group.session, member.key_hash, member.name);
   const bool granted =
       free && covered && authority_.ownership.may_grant(now, member.name) == Status::kOk;
   const std::uint32_t claim =

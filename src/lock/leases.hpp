@@ -1,13 +1,11 @@
-// Leases: each session's lease end and term. About locks it knows only the slots in which a session
-// has claims. Owned by one lcore, except for the lease horizon, which the node's state thread
-// raises.
+// Leases: each session's lease end and term. Owned by one lcore, except for the lease horizon,
+// which another thread raises.
 //
 // Invariant: a lease's end never goes back, and none is promised past the horizon, which a next
 // incarnation of the node, or the next owner of a slot, knows of.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <limits>
@@ -15,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "src/base/seqlock.hpp"
 #include "src/lock/engine_options.hpp"
 #include "src/lock/failover/lease_horizon.hpp"
 #include "src/lock/failover/roster.hpp"
@@ -32,7 +29,7 @@ inline Nanoseconds duration_of(std::uint64_t wire_ns) {
   return static_cast<Nanoseconds>(std::min(wire_ns, static_cast<std::uint64_t>(kNever)));
 }
 
-// How long a try-lock waits for its lease to be on disk.
+// How long a try-lock waits for its session to be on the roster.
 inline constexpr Nanoseconds kCoverNs = 500 * kMillisecond;
 
 class Leases {
@@ -42,27 +39,19 @@ class Leases {
       : options_(options),
         ledger_(ledger),
         roster_(roster),
-        terms_(options.sessions.sessions_max, memory) {
-    for (auto& end_ns : slot_horizons_ns_) end_ns.store(kLongAgo, std::memory_order_relaxed);
-  }
+        terms_(options.sessions.sessions_max, memory) {}
 
   // Call first in every turn. Returns the clock's step since the last call (negative: back), by
   // which all stored lease ends must be shifted.
   [[nodiscard]] Nanoseconds look_at_clock(const ClockReading& now) {
-    if (now.state != ClockState::kLost) {
-      if (options_.horizon_only_rises) {
-        horizon_shift_ns_ = jumped_ns_ = now.jumped_ahead_ns;
-      } else {
-        const Nanoseconds dated_ns = horizon_jumped_ns_.load(std::memory_order_acquire);
-        horizon_shift_ns_ = now.jumped_ahead_ns < dated_ns ? now.jumped_ahead_ns - dated_ns : 0;
-      }
-    }
+    if (now.state != ClockState::kLost) jumped_ns_ = now.jumped_ahead_ns;
+    roster_.know_time(now);
     const Nanoseconds by_ns = clock_.was_set(now);
     if (by_ns != 0) clock_was_set(by_ns);
     return by_ns;
   }
-  // In a cluster, the engine and the other threads exchange steady times: the time of day less
-  // this. See cluster::SteadyTime. It is 0 at a single node.
+  // The engine and the other threads exchange steady times: the time of day less this. See
+  // cluster::SteadyTime.
   [[nodiscard]] Nanoseconds jumped() const { return jumped_ns_; }
   [[nodiscard]] unsigned clock_steps() const { return clock_steps_; }
   // See LeaseClock.
@@ -104,7 +93,7 @@ class Leases {
     const Nanoseconds wanted_ns = saturating_add(now.tai.latest, Nanoseconds{by_us} * kMicrosecond);
     want_horizon(session, wanted_ns);
     Nanoseconds until_ns = horizon();
-    if (wanted_ns > until_ns) until_ns = horizon_of(session);
+    if (wanted_ns > until_ns) until_ns = horizon_of_long(session);
     if (hand_over_until_ns_ != kNever) [[unlikely]]
       until_ns = capped_by_hand_over(session, until_ns);
     session.lease_end_ns = std::max(session.lease_end_ns, std::min(wanted_ns, until_ns));
@@ -117,55 +106,32 @@ class Leases {
   void end_hand_over() { hand_over_until_ns_ = kNever; }
 
   // Whether a successor would know of the lease under which this lock is granted. If not, the grant
-  // must wait briefly. On a single node, the horizon on disk must cover every lease end that the
-  // session was told, since it may have been lowered while the session held nothing. In a cluster,
-  // the session must be on the roster.
-  [[nodiscard]] bool covers(const Session& session, const LockKey& name,
-                            const ClockReading& now) const {
-    if (options_.horizon_only_rises) return roster_.admit(SessionTable::index_of(session));
-    return is_on_disk(session, now, [&] { return slot_of(name); });
-  }
-  [[nodiscard]] bool covers(const Session& session, std::uint32_t lock,
-                            const ClockReading& now) const {
-    if (options_.horizon_only_rises) return roster_.admit(SessionTable::index_of(session));
-    return is_on_disk(session, now, [&] { return ledger_.slot_of_lock(lock); });
+  // must wait briefly.
+  [[nodiscard]] bool covers(std::uint32_t session, std::uint64_t key_hash,
+                            const LockKey& name) const {
+    return roster_.admit(session, key_hash, name);
   }
   // covers() for a reclaim. The roster does not apply to a slot that is still being reclaimed.
-  [[nodiscard]] bool covers_reclaim(const Session& session, const LockKey& name,
-                                    const ClockReading& now) const {
-    return covers(session, name, now) || (roster_.is_kept() && !roster_.vouches_for(slot_of(name)));
+  [[nodiscard]] bool covers_reclaim(std::uint32_t session, std::uint64_t key_hash,
+                                    const LockKey& name) const {
+    return covers(session, key_hash, name) || !roster_.vouches_for(slot_of(name));
   }
   // covers() for a waiter, whose lock is already on the roster.
-  [[nodiscard]] bool covers_waiter(std::uint32_t index, std::uint32_t lock,
-                                   const ClockReading& now) const {
-    if (options_.horizon_only_rises) return roster_.is_confirmed(index);
-    return covers(ledger_.sessions.at(index), lock, now);
+  [[nodiscard]] bool covers_waiter(std::uint32_t session) const {
+    return roster_.is_confirmed(session);
   }
-  // Scans a few sessions per turn for the lease ends of those that hold a lock, wait for one, or
-  // are new and may reclaim. `before` adds the leases of earlier incarnations.
-  template <typename Before>
-  void survey(const ClockReading& now, bool saturated, const Before& before) {
-    if (options_.horizon_only_rises) return;  // end_wanted() suffices then
-    if (now.state == ClockState::kLost || !survey_some(now, saturated)) return;
-    before(survey_);
-    end_survey();
-  }
-  // The result of the last complete survey, and the number of surveys. writer: the lcore.
-  [[nodiscard]] LeaseHorizon needed() const { return needed_.load(); }
-  [[nodiscard]] std::uint64_t surveys() const { return surveys_.load(std::memory_order_acquire); }
 
   // The latest lease ends that this node has given to current holders.
   [[nodiscard]] LeaseHorizon given() const;
 
-  // writer: the node's state thread, once it is on disk; reader: the lcore.
-  void set_horizon(const LeaseHorizon& horizon);
-  // At a single node, after set_horizon(): HorizonPlan::jumped(). If the clock is set back later,
-  // the horizon goes back with it at once, as it does for the next incarnation.
-  void date_horizon(Nanoseconds jumped_ns) {
-    horizon_jumped_ns_.store(jumped_ns, std::memory_order_release);
+  // Both are steady times. writer: one other thread, once the disk has them; reader: the lcore.
+  void set_horizon(Nanoseconds end_ns) { horizon_ns_.store(end_ns, std::memory_order_relaxed); }
+  // See HorizonPlan::written().
+  void set_long_renewals(Nanoseconds until_ns) {
+    long_renewals_ns_.store(until_ns, std::memory_order_relaxed);
   }
   [[nodiscard]] Nanoseconds horizon() const {
-    return saturating_add(horizon_ns_.load(std::memory_order_relaxed), horizon_shift_ns_);
+    return saturating_add(horizon_ns_.load(std::memory_order_relaxed), jumped_ns_);
   }
   // The latest lease end that a client has asked for, promised or not. writer: the lcore.
   [[nodiscard]] Nanoseconds end_wanted() const {
@@ -184,51 +150,23 @@ class Leases {
   [[nodiscard]] static Nanoseconds delay_of(const Session& session) {
     return session.lock_delay_ms * kMillisecond;
   }
-  [[nodiscard]] static Nanoseconds next_end(const Session& session, const ClockReading& now) {
-    return saturating_add(now.tai.latest, session.term_us * kMicrosecond + delay_of(session));
-  }
-
-  template <typename Slot>
-  [[nodiscard]] bool is_on_disk(const Session& session, const ClockReading& now,
-                                const Slot& slot) const {
-    const Nanoseconds told_ns = saturating_add(session.lease_end_ns, delay_of(session));
-    const Nanoseconds end_ns = std::max(told_ns, next_end(session, now));
-    return horizon() >= end_ns || slot_horizon(slot()) >= end_ns;
-  }
-  [[nodiscard]] Nanoseconds slot_horizon(std::uint16_t slot) const {
-    return saturating_add(slot_horizons_ns_[slot].load(std::memory_order_relaxed),
-                          horizon_shift_ns_);
-  }
-  // The horizon that applies to all of the session's locks.
-  [[nodiscard]] Nanoseconds horizon_of(const Session& session) const;
+  [[nodiscard]] Nanoseconds horizon_of_long(const Session& session) const;
   [[nodiscard]] Nanoseconds capped_by_hand_over(const Session& session, Nanoseconds end_ns) const;
   void clock_was_set(Nanoseconds by_ns);
-  [[nodiscard]] bool survey_some(const ClockReading& now,
-                                 bool saturated);  // true when the survey is complete
-  void survey_session(std::uint32_t index, const ClockReading& now);
-  void end_survey();
 
   const EngineOptions& options_;
   const Ledger& ledger_;
   Roster& roster_;
   LeaseClock clock_;
   Nanoseconds jumped_ns_ = 0;
-  Nanoseconds horizon_shift_ns_ = 0;
-  std::atomic<Nanoseconds> horizon_jumped_ns_{kLongAgo};
   unsigned clock_steps_ = 0;
   std::pmr::vector<LeaseTerms> terms_;  // by session
   std::atomic<Nanoseconds> horizon_ns_{kNever};
-  // For slots with a later horizon.
-  std::array<std::atomic<Nanoseconds>, kSlotCount> slot_horizons_ns_;
+  std::atomic<Nanoseconds> long_renewals_ns_{kLongAgo};
   std::atomic<Nanoseconds> end_wanted_ns_{kLongAgo};
   Nanoseconds hand_over_until_ns_ = kNever;
   std::uint16_t hand_over_ = 0;
   std::atomic<std::uint8_t> reach_round_{0};
-  std::uint32_t survey_cursor_ = 0;
-  Nanoseconds surveyed_ns_ = kLongAgo;  // start of the last survey
-  LeaseHorizon survey_;
-  Seqlock<LeaseHorizon> needed_;
-  std::atomic<std::uint64_t> surveys_{0};
 };
 
 }  // namespace driftlock

@@ -22,7 +22,7 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
     if (end_hopeless(head) || lets_others_go_first(head)) continue;
     if (!fits(lock, head)) return;
     if (authority_.ownership.may_grant(now, lock) != Status::kOk ||
-        !authority_.leases.covers_waiter(locks.claim(head).session, lock, now)) {
+        !authority_.leases.covers_waiter(locks.claim(head).session)) {
       return ledger_.vacancies.put_off(lock);
     }
     if (locks.claim(head).wait_kind == WaitKind::kParked) return claims_.waits.call(head, now);

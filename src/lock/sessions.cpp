@@ -85,6 +85,7 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     reply.features |= wire::kGivesPasses;
     reply.pass = gate_.pass_for({client_id, request, context});
   }
+  if (authority_.ownership.awaits_former_sessions()) reply.features |= wire::kAwaitsReclaims;
   if (ledger_.options.takes_segments) reply.features |= wire::kTakesSegments;
   if (SessionTable::is_encrypted(session.id)) set_public_key(reply, share_.public_key());
   if (is_for_aes_gcm(session.key)) reply.features |= wire::kUsesAesGcm;
@@ -115,7 +116,6 @@ std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_k
       session.key = for_aes_gcm(session.key);
   }
   authority_.leases.begin(index, session, request, context.now);
-  authority_.roster.session_began(index);
   timers_.schedule(index, authority_.leases.steady(session.lease_end_ns));
   gate_.note_begun({client_id, request, context}, session.id);
   ledger_.clients.session_began(index, client_id);
@@ -152,7 +152,6 @@ void Sessions::set_end(std::uint32_t session, Nanoseconds end_ns) {
 }
 
 void Sessions::clock_was_set(Nanoseconds by_ns) {
-  const auto by_s = static_cast<std::uint32_t>(by_ns / kSecond + (by_ns > 0 ? 1 : 0));
   for (std::uint32_t i = 0; i < ledger_.sessions.used(); ++i) {
     Session& session = ledger_.sessions.at(i);
     const bool lasts =
@@ -160,10 +159,10 @@ void Sessions::clock_was_set(Nanoseconds by_ns) {
     // A client of the first release lets its lease grow by a step back.
     if (lasts && by_ns < 0 && session.has_client() && !out_.losses.are_heard(i)) {
       authority_.leases.want_horizon(session, session.lease_end_ns);
+      authority_.roster.relist(i);
       continue;
     }
     session.lease_end_ns = after_setting(session.lease_end_ns, by_ns);  // late answers tell it, too
-    if (session.state == SessionState::kActive) session.first_end_s += by_s;
   }
 }
 
@@ -258,7 +257,7 @@ void Sessions::end(std::uint32_t index) {
     if (session.has_client()) ledger_.clients.session_ended(index);
   }
   session.state = SessionState::kEnding;
-  authority_.roster.session_ended(index);
+  authority_.roster.relist(index);
   ledger_.suspects.remove(index);
   out_.losses.end(index);
   timers_.cancel(index);

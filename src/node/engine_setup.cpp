@@ -23,7 +23,6 @@ EngineOptions Node::engine_options() const {
   // A lower limit does not end the locks that were kept under a higher one.
   engine.kept_max =
       std::max(u32(limits.kept_max), static_cast<std::uint32_t>(kept_before_.records.size()));
-  engine.awaits_kept = cluster_keys_.empty() && !kept_before_.records.empty();
   engine.advances_max = std::min(engine.locks.locks_max, 1U << 14U);
   engine.changes_max = 1U << 13U;
   engine.described_max = kDescribedMax;
@@ -37,14 +36,11 @@ EngineOptions Node::engine_options() const {
   engine.term_min_ns = options_.lease.term_min_ms * kMillisecond;
   engine.term_default_ns = options_.lease.term_default_ms * kMillisecond;
   engine.term_max_ns = options_.lease.term_max_ms * kMillisecond;
-  const LeaseHorizon& before = life_->leases_before();
-  engine.horizon_only_rises = !cluster_keys_.empty();
   engine.service_tag = service_tag(options_);
-  engine.has_standby = engine.horizon_only_rises && options_.cluster.standby;
-  engine.ready_after_tai_ns = engine.horizon_only_rises ? before.last() : before.of_all();
-  engine.slots_ready_after.assign(before.longer().begin(), before.longer().end());
-  engine.clock_in_doubt = !engine.horizon_only_rises && before.last() != kLongAgo;
-  engine.clustered = !cluster_keys_.empty() || lcores_.size() > 1;
+  engine.has_peers = !cluster_keys_.empty();
+  engine.has_standby = engine.has_peers && options_.cluster.standby;
+  engine.clustered = engine.has_peers || lcores_.size() > 1;
+  engine.ready_after_tai_ns = life_->leases_before().of_all();
   engine.takes_segments = options_.port.kind == "socket";
   engine.past_unconfirmed = life_->past_unconfirmed();
   engine.first_token = life_->floor().first_token;

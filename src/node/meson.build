@@ -1,5 +1,4 @@
 # A feature's sources are compiled with the library that reads the same headers, which saves time.
-subdir('kept')
 subdir('findings')
 subdir('config')
 subdir('etcd')

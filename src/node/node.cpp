@@ -17,13 +17,13 @@
 #include "hw/os/numa.hpp"
 #include "hw/os/socket_address.hpp"
 #include "hw/os/tick_counter.hpp"
-#include "src/cluster/duties.hpp"
 #include "src/node/admin/health.hpp"
 #include "src/node/capabilities.hpp"
 #include "src/node/config/phc_device.hpp"
 #include "src/node/config/port_device.hpp"
 #include "src/node/lcore/port_check.hpp"
 #include "src/node/log/log.hpp"
+#include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 #include "src/node/threads/clock_sources.hpp"
 
@@ -119,7 +119,8 @@ Status Node::open_parts() {
     clock_->adjust_by(
         [this](ClockSnapshot& snapshot) { apply_margin(gossip_->margin(), snapshot); });
   }
-  if (cluster_) clock_->continue_from([this] { return life_->expected_time(); });
+  const auto longest_lease = std::chrono::milliseconds(options_.lease.term_max_ms + 5000);
+  clock_->continue_from([=, this] { return life_->expected_time(longest_lease); });
   clock_->start();
   if (gossip_) gossip_->start();
   horizon_->start();
@@ -128,11 +129,7 @@ Status Node::open_parts() {
     if (!served.ok()) return served;
   }
   serving_ = true;
-  if (!cluster_) {
-    kept_ = std::make_unique<KeptThread>(life_->directory(), lcores_, news_,
-                                         std::exchange(kept_before_, {}),
-                                         [this] { return clock_->now(); });
-  }
+  if (single_) single_->start();
   read_left_holds();
   inherit_holds();
   start_records();
@@ -144,7 +141,7 @@ Status Node::open_parts() {
 }
 
 bool Node::waits_for_unknown_past() const {
-  return !cluster_ && !life_->why_past_unknown().empty() && !is_ready(lcores_);
+  return single_ && !life_->why_past_unknown().empty() && !is_ready(lcores_);
 }
 
 void Node::record_peers() {
@@ -168,7 +165,7 @@ Status Node::check_past() {
 }
 
 void Node::tell_of_leases_before() const {
-  if (!cluster_ && !life_->why_past_unknown().empty()) {
+  if (single_ && !life_->why_past_unknown().empty()) {
     log_line(LogLevel::kWarning,
              life_->why_past_unknown() +
                  ": nothing is granted until leases that a node before may have given are over; "
@@ -179,9 +176,7 @@ void Node::tell_of_leases_before() const {
   const ClockReading now = clock_->now();
   const Nanoseconds now_ns = now.tai.earliest;
   if (now.state == ClockState::kLost || life_->leases_before().last() == kLongAgo) return;
-  const Nanoseconds longest_ns = options_.lease.term_max_ms * kMillisecond + 5 * kSecond;
-  const LeaseHorizon before =
-      life_->leases_before().later_by(life_->clock_set_ahead(now, longest_ns));
+  const LeaseHorizon before = life_->leases_before().later_by(now.jumped_ahead_ns);
   if (before.last() <= now_ns) return;
   const auto seconds_from_now = [now_ns](Nanoseconds end_ns) {
     return std::to_string(std::max<Nanoseconds>(0, saturating_add(end_ns, -now_ns)) / kSecond + 1);
@@ -217,6 +212,7 @@ Status Node::make_lcores() {
     if (const Status loaded = cluster_keyring_.load(); !loaded.ok()) return loaded.error();
     cluster_keys_ = cluster_keyring_.in_use();
   }
+  former_rosters_ = take_roster_files(life_->memory_stem());
   EngineOptions options = engine_options();
   const KeepAffinity keep_affinity;
   prefer_cpus(PortDevice(options_.port).near_cpus());
@@ -230,6 +226,12 @@ Status Node::make_lcores() {
     DRIFTLOCK_ASSERT(random == sizeof(secret));  // up to 256 bytes never fall short
     options.audit = &audit_->ring(i);
     options.has_trail = true;
+    if (!options.has_peers) {
+      roster_files_.push_back(std::make_unique<RosterFile>(
+          life_->memory_stem(), i, RosterOwner{life_->epoch(), u32(lcores_.size())},
+          options.sessions.sessions_max));
+      options.roster_copy = &roster_files_.back()->copy();
+    }
     lcore.engine = std::make_unique<Engine>(options, lcore.keyring, &memory_);
     if (options.lock_events_max != 0) {
       lcore.speculator = std::make_unique<Speculator>(ContentionOptions{},
@@ -239,40 +241,7 @@ Status Node::make_lcores() {
       lcore.profiles = std::make_unique<ProfileTable>(options.sessions.sessions_max);
     }
   }
-  if (cluster_keys_.empty() && lcores_.size() > 1) share_slots();
-  std::function<Nanoseconds()> of_peers;
-  if (!cluster_keys_.empty()) of_peers = [this] { return cluster_->horizon_of_peers(); };
-  horizon_ = std::make_unique<HorizonThread>(
-      *life_, lcores_, [this] { return clock_->now(); },
-      [this](const LeaseHorizon& horizon) {
-        if (cluster_) {
-          cluster_->set_disk_horizon(horizon.of_all());
-        } else {
-          for (const auto& lcore : lcores_) lcore->engine->set_lease_horizon(horizon);
-        }
-      },
-      std::move(of_peers));
   return done();
-}
-
-// For good: no other node could take them.
-void Node::share_slots() {
-  cluster::LoneNode self;
-  const HostAddresses told = host_addresses(told_address(options_));
-  self.ipv4 = told.ipv4;
-  self.ipv6 = told.ipv6;
-  self.udp_port = static_cast<std::uint16_t>(options_.port.udp_port);
-  self.lcores = static_cast<std::uint16_t>(lcores_.size());
-  self.epoch = life_->epoch();
-  self.leases_before = life_->leases_before();
-  self.has_kept = !kept_before_.records.empty();
-  for (std::uint16_t i = 0; i < self.lcores; ++i) {
-    Lcore& lcore = *lcores_[i];
-    lcore.duties = std::make_unique<Duties>();
-    cluster::fill_duties(self, *lcore.duties, i);
-    lcore.engine->set_duties(lcore.duties.get());
-    lcore.engine->set_serve_until(kNever);
-  }
 }
 
 Status Node::open_shards() {
@@ -397,7 +366,7 @@ Node::~Node() {
   web_.reset();
   if (serving_) history_->stop();
   predictor_.reset();
-  kept_.reset();
+  single_.reset();
   for (const auto& lcore : lcores_) {
     if (lcore->shard) lcore->shard->stop();
   }
@@ -416,10 +385,11 @@ void Node::record_end() const {
   for (const auto& lcore : lcores_) last.raise(lcore->engine->leases_given(now));
   if (cluster_) last.raise_all(cluster_->horizon_of_peers());
   leave_holds(last, now);
-  const Status recorded = horizon_->record_end(last);
-  if (recorded.ok()) return;
+  const Result<bool> leaves_leases = horizon_->record_end(last);
+  if (leaves_leases.ok() && !leaves_leases.value()) take_roster_files(life_->memory_stem());
+  if (leaves_leases.ok()) return;
   log_line(LogLevel::kWarning, "the end is not recorded; the next start waits for leases longer",
-           {{"trouble", recorded.error().message}});
+           {{"trouble", leaves_leases.error().message}});
 }
 
 Status Node::watch_port() {

@@ -12,16 +12,17 @@
 #include "src/node/config/options.hpp"
 #include "src/node/findings/run_exchange.hpp"
 #include "src/node/findings/wait_watch.hpp"
-#include "src/node/kept/kept_thread.hpp"
 #include "src/node/lcore/lcore.hpp"
 #include "src/node/state/former_peers.hpp"
 #include "src/node/state/left_holds.hpp"
 #include "src/node/state/life.hpp"
+#include "src/node/state/roster_file.hpp"
 #include "src/node/threads/clock_thread.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 #include "src/node/threads/gossip_thread.hpp"
 #include "src/node/threads/horizon_thread.hpp"
 #include "src/node/threads/predictor_thread.hpp"
+#include "src/node/threads/single_thread.hpp"
 #include "src/node/web/web_server.hpp"
 
 namespace driftlock {
@@ -74,9 +75,9 @@ class Node {
                             const std::vector<ClusterKeys>& for_tickets);
   [[nodiscard]] Status open_clock();
   [[nodiscard]] Status make_lcores();
-  void share_slots();
   [[nodiscard]] EngineOptions engine_options() const;
   [[nodiscard]] Status open_cluster();
+  void open_single();
   void start_records();
   void start_cluster();
   [[nodiscard]] Status open_history();
@@ -101,12 +102,14 @@ class Node {
   TableMemory memory_;
   std::unique_ptr<AuditLog> audit_;
   Bell news_;
+  std::vector<FormerRoster> former_rosters_;  // until the single thread has them
+  std::vector<std::unique_ptr<RosterFile>> roster_files_;
   Lcores lcores_;
   std::unique_ptr<PortWatch> port_;
   std::unique_ptr<PortSteering> steering_;  // null: the port is not AF_XDP, or the probe does it
   std::unique_ptr<HorizonThread> horizon_;
-  cluster::KeptContent kept_before_;       // until the kept thread or the cluster thread has it
-  std::unique_ptr<KeptThread> kept_;       // null in a cluster
+  cluster::KeptContent kept_before_;       // until the store has it
+  std::unique_ptr<SingleThread> single_;   // null in a cluster
   std::vector<ClusterKeys> cluster_keys_;  // at the start; none: the node is alone
   std::uint64_t start_ = 0;                // random: names this incarnation
   std::shared_ptr<GossipSocket> peer_socket_;

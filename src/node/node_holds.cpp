@@ -8,12 +8,15 @@ namespace {
 // Imports all holders of one slot, or none.
 class InheritTask final : public EngineTask {
  public:
-  InheritTask(std::uint16_t slot, const std::vector<HandedClaim>& holders, Duties* duties)
-      : slot_(slot), holders_(holders), duties_(duties) {}
+  InheritTask(std::uint16_t slot, const std::vector<HandedClaim>& holders, Lcore& lcore)
+      : slot_(slot), holders_(holders), lcore_(lcore) {}
 
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    is_open_ = engine.ownership().knows_holders(now, slot_) ||
-               engine.inherit(slot_, holders_, duties_, now);
+    const SlotOwnership& ownership = engine.ownership();
+    is_open_ =
+        ownership.owns_anything(now) && (lcore_.duties->slots[slot_].state == DutyState::kForeign ||
+                                         ownership.knows_holders(now, slot_) ||
+                                         engine.inherit(slot_, holders_, *lcore_.duties, now));
     return true;
   }
   [[nodiscard]] bool is_open() const { return is_open_; }
@@ -21,7 +24,7 @@ class InheritTask final : public EngineTask {
  private:
   const std::uint16_t slot_;
   const std::vector<HandedClaim>& holders_;
-  Duties* const duties_;
+  Lcore& lcore_;
   bool is_open_ = false;
 };
 
@@ -36,10 +39,11 @@ void Node::read_left_holds() {
 
 void Node::inherit_holds() {
   std::erase_if(left_holds_, [this](const auto& each) {
-    Lcore& lcore = *lcores_[each.first % lcores_.size()];
-    InheritTask task(each.first, each.second, lcore.duties.get());
-    lcore.shard->ask(task);
-    return task.is_open();
+    return std::ranges::all_of(lcores_, [&each](const auto& lcore) {
+      InheritTask task(each.first, each.second, *lcore);
+      lcore->shard->ask(task);
+      return task.is_open();
+    });
   });
 }
 
@@ -47,8 +51,9 @@ void Node::leave_holds(const LeaseHorizon& last, const ClockReading& now) const 
   if (cluster_ || now.state == ClockState::kLost) return;
   LeftHolds holds;
   for (const LeaseHorizon::SlotEnd& each : last.longer()) {
-    if (lcores_[each.slot % lcores_.size()]->engine->ownership().knows_holders(now, each.slot))
-      holds[each.slot] = {};
+    for (const auto& lcore : lcores_) {
+      if (lcore->engine->ownership().knows_holders(now, each.slot)) holds[each.slot] = {};
+    }
   }
   if (holds.empty()) return;
   for (const auto& lcore : lcores_) {

@@ -1,4 +1,4 @@
-// Node: opens the parts that talk to other nodes.
+// Node: opens the parts that join the service, and those that talk to other nodes.
 #include <sys/random.h>
 
 #include "hw/os/monotonic_time.hpp"
@@ -71,10 +71,34 @@ Status Node::open_gossip() {
   return done();
 }
 
+// Only the roster tells of long leases, so no client's wish raises the horizon of all slots.
+void Node::open_single() {
+  std::vector<Roster*> rosters;
+  rosters.reserve(lcores_.size());
+  for (const auto& lcore : lcores_) rosters.push_back(&lcore->engine->roster());
+  const auto now = [this] { return clock_->now(); };
+  horizon_ = std::make_unique<HorizonThread>(*life_, lcores_, now, SteadyInstant::long_ago,
+                                             std::move(rosters));
+  if (!life_->why_past_unknown().empty()) former_rosters_.clear();
+  single_ = std::make_unique<SingleThread>(
+      SingleThread::Parts{*life_, lcores_, news_, options_.port.kind == "dpdk", now,
+                          [this] { return horizon_->on_disk(); }},
+      cluster::SingleStart{client_record(options_, life_->epoch()), life_->earlier_leases(),
+                           std::exchange(kept_before_, {}), std::exchange(former_rosters_, {})});
+}
+
 Status Node::open_cluster() {
   const ssize_t random = getrandom(&start_, sizeof(start_), 0);
   DRIFTLOCK_ASSERT(random == sizeof(start_));
-  if (cluster_keys_.empty()) return done();
+  if (cluster_keys_.empty()) {
+    open_single();
+    return done();
+  }
+  const auto needed = [this] {
+    return SteadyInstant{std::max(lease_end_wanted(lcores_), cluster_->horizon_of_peers())};
+  };
+  horizon_ = std::make_unique<HorizonThread>(
+      *life_, lcores_, [this] { return clock_->now(); }, needed, std::vector<Roster*>());
   Result<std::unique_ptr<ClusterThread>> opened = ClusterThread::open(
       {.options = options_,
        .name = name_,
@@ -92,6 +116,7 @@ Status Node::open_cluster() {
        .kept_alone = kept_before_.records,
        .lcores = lcores_,
        .now = [this] { return clock_->now(); },
+       .disk_horizon = [this] { return horizon_->on_disk(); },
        .epoch_seen = [this](std::uint32_t epoch,
                             std::uint64_t map_version) { life_->see_epoch(epoch, map_version); },
        .gossip = *gossip_,

@@ -5,7 +5,6 @@
 #include <memory>
 
 #include "src/clock/snapshot.hpp"
-#include "src/cluster/duties.hpp"
 #include "src/datapath/fast_path_impl.hpp"
 #include "src/node/lcore/shard_observer.hpp"
 #include "tests/budget/counted.hpp"
@@ -43,11 +42,13 @@ class StandingNode {
   StandingNode(bench::MemoryPort& port, const bench::Population& /*population*/, Node kind)
       : engine_(options(kind), keyring_, std::pmr::new_delete_resource()),
         path_(port, clock_, engine_, observer_, counters_) {
+    duties_->slots.fill({DutyState::kServed, false, 1, kLongAgo, 0});
     if (kind == Node::kInCluster) {
-      cluster::fill_duties({bench::kNode.ipv4, bench::kNode.udp_port, 1, 1, {}}, *duties_, 0);
-      engine_.set_duties(duties_.get());
-      engine_.set_serve_until(kNever);
+      duties_->version = 1;
+      duties_->slots.back().leases_until_tai_ns = 0;  // a cluster's slots differ
     }
+    engine_.set_duties(duties_.get());
+    engine_.set_serve_until(kind == Node::kInCluster ? kNever - 1 : kNever, 0);
     port.start(0);
     poll();  // the engine learns the time
   }
@@ -61,9 +62,10 @@ class StandingNode {
  private:
   static constexpr std::uint32_t kSessions = 256;
 
-  static EngineOptions options(Node kind) {
+  EngineOptions options(Node kind) {
     EngineOptions options;
-    options.clustered = options.horizon_only_rises = kind == Node::kInCluster;
+    options.clustered = options.has_peers = kind == Node::kInCluster;
+    if (kind != Node::kInCluster) options.roster_copy = &roster_;
     options.has_trail = true;
     options.sessions = {kSessions, wire::kSlotsMax};
     options.locks.locks_max = options.locks.claims_max = 4 * bench::kSampleOperations;
@@ -72,6 +74,8 @@ class StandingNode {
 
   Keyring keyring_{{{1, "budget", bench::kClientKey}}};
   std::unique_ptr<Duties> duties_ = std::make_unique<Duties>();
+  std::vector<std::byte> memory_{RosterCopy::bytes_for(kSessions)};
+  RosterCopy roster_{{1, 1}, [this](std::size_t) { return std::span(memory_); }};
   Engine engine_;
   StandingClock clock_;
   ProfileTable profiles_{kSessions};

@@ -32,7 +32,7 @@ EngineOptions engine_options() {
   EngineOptions options;
   options.sessions = {.sessions_max = 4, .slots_per_session = 4, .wide_sessions_max = 1};
   options.locks = {.locks_max = 8, .claims_max = 8, .long_keys_max = 2, .hash_seed = 1};
-  options.clustered = options.has_standby = options.horizon_only_rises = true;
+  options.clustered = options.has_standby = options.has_peers = true;
   return options;
 }
 

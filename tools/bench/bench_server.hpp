@@ -43,12 +43,13 @@ struct BenchNode {
     engine.set_duties(&duties);
     engine.set_serve_until(kNever);
   }
-  // Acknowledges the roster in place of the other nodes. Sessions are listed as they open, because
-  // the load generator cannot handle "queued".
+  // Acknowledges the roster in place of the other nodes. Sessions are listed with their namespace
+  // as they open, because the load generator cannot handle "queued".
   void confirm_roster() {
     Roster& roster = engine.roster();
     for (; listed < engine.sessions().used(); ++listed) {
-      static_cast<void>(roster.admit(listed));
+      for (std::size_t name = 0; name <= kAskedMax; ++name)
+        static_cast<void>(roster.admit(listed, name, {}));
       engine.advance(clock.view().at(clock.ticks()));
     }
     if (confirmed == roster.news_told()) return;

@@ -175,7 +175,7 @@ template <Port P>
 void compare_standby(PortPair<P>& ports, const Options& options, std::size_t outstanding,
                      nlohmann::json& lines) {
   EngineOptions engine;
-  engine.clustered = engine.horizon_only_rises = true;
+  engine.clustered = engine.has_peers = true;
   for (const bool has_standby : {false, true}) {
     engine.has_standby = has_standby;
     lines.push_back(compare(ports, options, outstanding, false, engine));
@@ -220,7 +220,7 @@ int run(const Options& options) {
     const PollingThread<P> thread(kClientCpu);
     for (const std::size_t outstanding : options.outstanding) {
       EngineOptions engine;
-      engine.clustered = engine.horizon_only_rises = options.installed;
+      engine.clustered = engine.has_peers = options.installed;
       engine.has_standby = engine.has_trail = options.installed;
       lines.push_back(compare(ports, options, outstanding, options.installed, engine));
       lines.back()["installed"] = options.installed;

@@ -1,23 +1,14 @@
-// KeptFile: the kept locks of a single node as the content of one file, without I/O. Changes
-// are appended in batches, so those that arrive during one write share the next. The whole file is
-// written only if more than half of it is outdated.
-//
-// The file states when it was written, by the node's clock and by the machine's uptime. So a node
-// that starts in the same boot knows how far its clock was stepped meanwhile, and keeps each lock
-// for the time that was left. After a reboot only the time of day counts.
+// The file in which a single node stores its kept locks, without I/O. Changes are appended in
+// batches. Each batch states when it was written, by the node's clock and by the machine's uptime.
+// The ends of all records are by the clock of the last batch.
 #pragma once
 
-#include <functional>
-#include <map>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "src/base/result.hpp"
 #include "src/base/text_hash.hpp"
-#include "src/cluster/engines.hpp"
-#include "src/cluster/kept/kept_tasks.hpp"
+#include "src/base/time.hpp"
 
 namespace driftlock::cluster {
 
@@ -35,6 +26,9 @@ struct KeptContent {
 [[nodiscard]] std::string encode(const KeptContent& content);
 [[nodiscard]] Result<KeptContent> decode_kept_content(std::string_view bytes);
 
+// In a batch, it deletes the record with this token.
+[[nodiscard]] std::string deletion_of(std::uint64_t token);
+
 // `batch` goes to `offset`, and once it is on the disk, `head` to the file's beginning. So a crash
 // leaves the file as it was or as it should be. If `offset` is the head's size, both replace the
 // file.
@@ -46,42 +40,15 @@ struct KeptWrite {
   [[nodiscard]] bool is_whole() const { return offset == head.size(); }
 };
 
-class KeptFile {
+// The batches of one file. The first that is appended replaces the file.
+class KeptBatches {
  public:
-  // If `before` has records, the engines must await them: EngineOptions::awaits_kept.
-  KeptFile(std::vector<EngineAccess> lcores, KeptContent before, std::function<Uptime()> uptime,
-           std::function<ClockReading()> now);
-
-  // Loads the earlier records if that is still due. Returns what to write, if anything.
-  // written() must follow before the next call.
-  [[nodiscard]] std::optional<KeptWrite> turn();
-  void written(bool is_on_disk);
-
-  [[nodiscard]] bool is_loaded() const { return before_.records.empty(); }
-  [[nodiscard]] bool lacks_room() const { return lacks_room_; }
+  [[nodiscard]] KeptWrite append(const KeptContent& batch);
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
-  void load();
-  [[nodiscard]] Nanoseconds clock_set_ahead() const;
-  [[nodiscard]] bool has_news(const Uptime& uptime) const;
-  [[nodiscard]] ClockReading take_changes(std::size_t lcore);
-
-  const std::vector<EngineAccess> lcores_;
-  const std::function<Uptime()> uptime_;
-  const std::function<ClockReading()> now_;
-  KeptContent before_;
-  std::map<std::uint64_t, std::string> records_;  // by token
-  // By lcore and token: the changes that are not on the disk yet.
-  std::vector<std::map<std::uint64_t, KeptReceipt>> unwritten_;
-  std::set<std::uint64_t> changed_;          // tokens, since the last batch
-  std::uint64_t record_bytes_ = 0;           // of records_
-  std::uint64_t batch_bytes_ = 0;            // in the file; 0: the whole file must be written
-  TextHash hash_;                            // of those batches
-  std::vector<std::uint64_t> changes_seen_;  // by lcore
-  TakeChangesTask taking_;
-  Nanoseconds written_up_ns_ = 0;
-  bool is_outdated_ = false;
-  bool lacks_room_ = false;
+  std::uint64_t bytes_ = 0;
+  TextHash hash_;
 };
 
 }  // namespace driftlock::cluster

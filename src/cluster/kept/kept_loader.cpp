@@ -169,6 +169,8 @@ void KeptLoader::take_brought() {
 
 // Goes on after the slots of the last turn, so that one that does not fit holds up no other.
 void KeptLoader::load(std::size_t lcore, const ClockReading& now) {
+  const SteadyTime& time = member_.time();
+  const Nanoseconds ahead_ns = writer_.store().has_steady_times ? time.jumped() : time.ahead();
   bool are_corrected = false;
   SlotSet slots;
   std::vector<StoredHold> holds;
@@ -181,14 +183,14 @@ void KeptLoader::load(std::size_t lcore, const ClockReading& now) {
     for (const std::string& record : found->second.records) {
       StoredHold& hold = holds.emplace_back(decode_stored_hold(record).value());
       const Nanoseconds end_ns =
-          deadlines_.end_of(keys_.kept(next_slot_, hold.token), hold, member_.time().ahead());
+          deadlines_.end_of(keys_.kept(next_slot_, hold.token), hold, ahead_ns);
       are_corrected = are_corrected || end_ns > saturating_add(hold.until_ns, kSecond);
       hold.until_ns = end_ns;
     }
   }
   if (slots.none()) return;
   const EngineAccess& access = engines_.all()[lcore];
-  LoadTask task(holds, slots, access.duties->get());
+  LoadTask task(holds, slots, **access.duties);
   task.date(now, are_corrected);
   access.run(task);
   engines_.note_loaded(task.loaded());

@@ -1,5 +1,5 @@
-// Tasks that an lcore runs for whoever stores its kept locks: KeptWriter in a cluster, KeptFile at
-// a single node. The caller provides all memory, because an lcore never allocates.
+// Tasks that an lcore runs for KeptWriter and KeptLoader. The caller provides all memory, because
+// an lcore never allocates.
 #pragma once
 
 #include <bitset>
@@ -61,8 +61,8 @@ class LoadTask final : public EngineTask {
  public:
   using Slots = std::bitset<kSlotCount>;
 
-  // `duties`: the engine's, if it has any.
-  LoadTask(std::span<const StoredHold> holds, const Slots& slots, Duties* duties)
+  // `duties`: the engine's.
+  LoadTask(std::span<const StoredHold> holds, const Slots& slots, Duties& duties)
       : left_(holds), loaded_(slots), duties_(duties) {}
 
   // The records' ends are by the clock of that reading, so nothing is loaded after a later step.
@@ -96,7 +96,7 @@ class LoadTask final : public EngineTask {
 
   std::span<const StoredHold> left_;
   Slots loaded_;
-  Duties* duties_;
+  Duties& duties_;
   std::optional<Nanoseconds> jumped_ns_;
   bool are_corrected_ = false;
   bool lacks_room_ = false;

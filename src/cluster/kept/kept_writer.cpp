@@ -9,16 +9,17 @@
 namespace driftlock::cluster {
 namespace {
 
-constexpr std::size_t kBatchMax = 100;  // etcd's default limit is 128 operations
 constexpr Nanoseconds kBatchRetryNs = 10 * kMillisecond;
 constexpr Nanoseconds kBatchLateNs = kSecond;
 constexpr double kScarceWritesPerSecond = 10;  // of one namespace at this node
 
 }  // namespace
 
-KeptWriter::KeptWriter(Member& member, const Engines& engines, std::span<const std::string> brought)
+KeptWriter::KeptWriter(Member& member, const Engines& engines, const StoreTraits& store,
+                       std::span<const std::string> brought)
     : member_(member),
       engines_(engines),
+      store_(store),
       keys_{member.options().prefix},
       changes_seen_(engines.all().size()),
       has_brought_(!brought.empty()) {
@@ -77,7 +78,9 @@ void KeptWriter::note(const KeptChange& change, std::size_t lcore, const ClockRe
   StoredHold written = change.hold;
   if (written.until_ns != 0) {
     const Nanoseconds behind_ns = member_.time().shift_out() - change.jumped_ns;
-    written.until_ns = saturating_add(written.until_ns, std::max<Nanoseconds>(0, behind_ns));
+    written.until_ns = saturating_add(written.until_ns, store_.has_steady_times
+                                                            ? -change.jumped_ns
+                                                            : std::max<Nanoseconds>(0, behind_ns));
   }
   next.record = change.is_deleted ? "" : encode(written);
   next.epoch = change.epoch;
@@ -107,9 +110,9 @@ wire::Obstacle KeptWriter::find_obstacle(const ClockReading& now) const {
   };
   if (!member_.map().has_kept && std::ranges::any_of(member_.peers(), is_older))
     return wire::Obstacle::kOlderNode;
-  const bool is_late = member_.requests().is_late(now) ||
+  const bool is_late = has_failed_ || member_.requests().is_late(now) ||
                        is_due(unwritten_.begin()->second.since_ns, kBatchLateNs, now);
-  return is_late ? wire::Obstacle::kEtcd : wire::Obstacle::kNone;
+  return is_late ? store_.obstacle : wire::Obstacle::kNone;
 }
 
 std::optional<CoordinatorRequest> KeptWriter::step(StoreRoom room, const ClockReading& now) {
@@ -134,7 +137,7 @@ std::optional<CoordinatorRequest> KeptWriter::step(StoreRoom room, const ClockRe
 // In turn, from behind the last one that was served.
 std::vector<std::uint16_t> KeptWriter::waiting_namespaces() const {
   std::vector<std::uint16_t> spaces;
-  for (std::uint16_t space = last_namespace_; spaces.size() < kBatchMax;) {
+  for (std::uint16_t space = last_namespace_; spaces.size() < store_.batch_max;) {
     const auto next = unwritten_.upper_bound({space, UINT64_MAX});
     space = (next == unwritten_.end() ? unwritten_.begin() : next)->first.first;
     if (!spaces.empty() && space == spaces.front()) break;
@@ -152,7 +155,7 @@ std::vector<KeptWriter::Key> KeptWriter::choose_batch(StoreRoom room, const Cloc
     auto next = unwritten_.upper_bound({space, tenant.last_token});
     const auto end = unwritten_.upper_bound({space, UINT64_MAX});
     auto first = end;
-    for (std::size_t left = kBatchMax / spaces.size(); left > 0; --left, ++next) {
+    for (std::size_t left = store_.batch_max / spaces.size(); left > 0; --left, ++next) {
       if (next == end) next = unwritten_.lower_bound({space, 0});
       if (next == first) break;
       if (first == end) first = next;
@@ -194,7 +197,9 @@ CoordinatorRequest KeptWriter::begin_batch(const std::vector<Key>& chosen) {
 void KeptWriter::answered(const CoordinatorAnswer& answer, const ClockReading& now) {
   if (!batch_ || answer.id != batch_->id) return;
   const Batch batch = *std::exchange(batch_, std::nullopt);
+  has_failed_ = has_failed_ || !answer.reached;
   if (answer.reached && answer.succeeded) {
+    has_failed_ = false;
     mark_revision_ = answer.revision;
     // The batch may have gone to the state that was lost.
     if (member_.is_member() && put_backs_ == member_.counters().put_backs) confirm(batch);

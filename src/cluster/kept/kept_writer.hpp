@@ -44,7 +44,8 @@ class KeptWriter {
   };
 
   // `brought`: records in the form of kept_record.hpp.
-  KeptWriter(Member& member, const Engines& engines, std::span<const std::string> brought);
+  KeptWriter(Member& member, const Engines& engines, const StoreTraits& store,
+             std::span<const std::string> brought);
 
   // Call it after the engines have their duties under the member's map.
   [[nodiscard]] std::optional<CoordinatorRequest> step(StoreRoom room, const ClockReading& now);
@@ -54,6 +55,7 @@ class KeptWriter {
   [[nodiscard]] bool has_brought() const { return has_brought_; }
   // Whether other nodes should wait for those records.
   [[nodiscard]] bool is_bringing() const { return has_brought_ && gets_on_; }
+  [[nodiscard]] const StoreTraits& store() const { return store_; }
   [[nodiscard]] wire::Obstacle obstacle() const { return obstacle_; }
 
  private:
@@ -79,6 +81,7 @@ class KeptWriter {
 
   Member& member_;
   const Engines& engines_;
+  const StoreTraits store_;
   const StoreKeys keys_;
   std::map<Key, Unwritten> unwritten_;
   std::map<std::uint16_t, Tenant> tenants_;
@@ -89,6 +92,7 @@ class KeptWriter {
   std::uint16_t last_namespace_ = 0;  // of the last batch
   bool has_brought_ = false;
   bool gets_on_ = true;
+  bool has_failed_ = false;  // a batch got no answer, and none was stored since
   std::int64_t mark_revision_ = 0;
   Nanoseconds failed_at_ns_ = kLongAgo;
   std::uint64_t map_changes_ = 0;

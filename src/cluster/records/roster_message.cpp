@@ -18,7 +18,9 @@ static_assert(sizeof(wire::RosterHead) + sizeof(wire::RosterEntryHead) +
               kBodyBytesMax);
 
 std::size_t bytes_of(const RosterEntry& entry) {
-  return sizeof(wire::RosterEntryHead) + entry.locks.size() * sizeof(LockPrint);
+  const std::size_t scope_words = entry.lease.any_lock ? 1 + entry.namespaces.size() : 0;
+  return sizeof(wire::RosterEntryHead) + entry.locks.size() * sizeof(LockPrint) +
+         scope_words * sizeof(std::uint16_t);
 }
 
 std::size_t bytes_of(const RosterUpdate& update) {
@@ -71,6 +73,16 @@ bool take_entry(std::span<const std::uint8_t>& body, RosterUpdate& update) {
   return true;
 }
 
+// An earlier release sends none, or pads with zeros: both mean all namespaces.
+bool take_namespaces(std::span<const std::uint8_t>& body, RosterEntry& entry) {
+  std::uint16_t count = 0;
+  if (!entry.lease.any_lock || !take_record(body, count)) return true;
+  for (; count != 0; --count) {
+    if (!take_record(body, entry.namespaces.emplace_back())) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 bool RosterUpdate::has_room_for(const RosterEntry& entry) const {
@@ -100,6 +112,11 @@ std::vector<std::uint8_t> write(const RosterUpdate& update, const ClockReading& 
         place, lease.client_id, lease.client_life, lease.until_ns, lease.term_ns,
         lease.any_lock ? kAnyLock : static_cast<std::uint16_t>(entry.locks.size())});
     std::ranges::for_each(entry.locks, put);
+  }
+  for (const auto& [place, entry] : update.entries) {
+    if (!entry.lease.any_lock) continue;
+    put(static_cast<std::uint16_t>(entry.namespaces.size()));
+    std::ranges::for_each(entry.namespaces, put);
   }
   return datagram;
 }
@@ -131,6 +148,9 @@ std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> dat
   update.slots.slots = load_slots(head.slots.data());
   for (std::size_t i = 0; i < head.count; ++i) {
     if (!take_entry(body, update)) return std::nullopt;
+  }
+  for (auto& [place, entry] : update.entries) {
+    if (!take_namespaces(body, entry)) return std::nullopt;
   }
   return update;
 }

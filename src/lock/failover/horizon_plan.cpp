@@ -1,48 +1,80 @@
 #include "src/lock/failover/horizon_plan.hpp"
 
+#include <algorithm>
+#include <utility>
+
 namespace driftlock {
 
-void HorizonPlan::follow_clock(Nanoseconds jumped_ns, std::uint64_t surveys) {
-  if (jumped_ns < jumped_ns_) {
-    for (LeaseHorizon* each : {&disk_, &promised_, &inherited_})
-      *each = each->later_by(jumped_ns - jumped_ns_);
-  }
-  // After a step ahead, an older survey would make long leases look shorter.
-  if (jumped_ns != jumped_ns_ && jumped_ns_ != kLongAgo) followed_by_ = surveys + 2;
-  jumped_ns_ = jumped_ns;
+HorizonPlan::HorizonPlan(const Steps& steps, const EarlierLeases& before,
+                         std::vector<Roster*> rosters)
+    : steps_(steps),
+      before_(before),
+      rosters_(std::move(rosters)),
+      taken_(rosters_.size()),
+      disk_{before.horizon, {before.horizon.of_all()}, SteadyInstant::long_ago()} {
+  DRIFTLOCK_ASSERT(steps.least >= Duration(Roster::kLongFromNs) && steps.ahead > steps.least);
 }
 
-std::optional<LeaseHorizon> HorizonPlan::look(const LeaseHorizon& needed, std::uint64_t surveys) {
-  if (awaits_survey(surveys)) return std::nullopt;
-  const LeaseHorizon least = needed.later_by(steps_.least_ns);
-  LeaseHorizon due = needed.later_by(steps_.ahead_ns);
-  // Leases of earlier incarnations do not grow. A margin on them would add up with every restart.
-  const bool is_inherited = falls_ && inherited_.covers(needed);
-  if (!disk_.covers(least) && !is_inherited) {
-    lowered_by_.reset();
-    promised_ = disk_;
-    due.raise(disk_);
-    return due;
+bool HorizonPlan::take_news() {
+  for (std::size_t lcore = 0; lcore < rosters_.size(); ++lcore) {
+    for (RosterNews news; rosters_[lcore]->next_news(news); ++taken_[lcore]) {
+      const SessionNews& session = std::get<SessionNews>(news);
+      long_sessions_.erase({lcore, session.session});
+      if (!session.empty()) long_sessions_[{lcore, session.session}] = session.entry();
+      has_unconfirmed_ = true;
+    }
   }
-  return falls_ ? lower(due, least, surveys) : std::nullopt;
+  return has_unconfirmed_;
 }
 
-// Lowers the horizon, so that a long lease that has ended or holds nothing causes no wait after a
-// crash. The engines get the lower horizon first. The disk follows once their next surveys have
-// covered all earlier promises.
-std::optional<LeaseHorizon> HorizonPlan::lower(const LeaseHorizon& due, const LeaseHorizon& least,
-                                               std::uint64_t surveys) {
-  if (!lowered_by_) {
-    if (due.later_by(steps_.worth_ns).covers(disk_)) return std::nullopt;
-    promised_ = disk_.capped_by(due);
-    lowered_by_ = surveys + 2;
-    return std::nullopt;
+void HorizonPlan::confirm_news() {
+  for (std::size_t lcore = 0; lcore < rosters_.size(); ++lcore)
+    rosters_[lcore]->confirm(taken_[lcore]);
+  has_unconfirmed_ = false;
+}
+
+LeaseHorizon HorizonPlan::with_long_sessions(LeaseHorizon horizon, SteadyInstant renewals) const {
+  for (const auto& [place, session] : long_sessions_) {
+    const ListedLease& lease = session.lease;
+    const Nanoseconds end_ns = std::max(lease.until_ns, (renewals + Duration(lease.term_ns)).ns);
+    if (lease.any_lock) horizon.raise_all(end_ns);
+    for (const LockPrint lock : session.locks) horizon.raise(slot_of(lock), end_ns);
   }
-  if (surveys < *lowered_by_) return std::nullopt;
-  lowered_by_.reset();
-  if (promised_.covers(least)) return promised_;
-  promised_ = disk_;  // a session still needs it
-  return std::nullopt;
+  return horizon;
+}
+
+LeaseHorizon HorizonPlan::with_earlier(LeaseHorizon horizon, const ClockNow& now) {
+  before_.date(now);
+  const Nanoseconds now_ns = now.earliest().ns;
+  if (before_.horizon.of_all() >= now_ns) horizon.raise_all(before_.horizon.of_all());
+  for (const LeaseHorizon::SlotEnd& each : before_.horizon.longer()) {
+    if (each.end_ns >= now_ns) horizon.raise(each.slot, each.end_ns);
+  }
+  return horizon;
+}
+
+std::optional<LeaseHorizon> HorizonPlan::look(const ClockNow& now, SteadyInstant needed,
+                                              bool is_outdated) {
+  if (take_news() && !is_in_doubt_ && disk_.horizon.covers(with_long_sessions({}, disk_.renewals)))
+    confirm_news();
+  const bool is_behind = disk_.usual < needed + steps_.least ||
+                         (!rosters_.empty() && disk_.renewals < now.latest() + steps_.least);
+  const bool must_rise = is_behind || has_unconfirmed_ || before_.unrecorded != Duration::zero();
+  if (!must_rise && !is_outdated) return std::nullopt;
+  next_.usual = std::max(disk_.usual, needed + steps_.ahead);
+  next_.renewals = std::max(disk_.renewals, now.latest() + steps_.ahead);
+  next_.horizon =
+      with_long_sessions(with_earlier(LeaseHorizon(next_.usual.ns), now), next_.renewals);
+  is_in_doubt_ = true;
+  return next_.horizon;
+}
+
+void HorizonPlan::written(const std::function<void(SteadyInstant)>& tell) {
+  DRIFTLOCK_ASSERT(next_.usual >= disk_.usual && next_.renewals >= disk_.renewals);
+  disk_ = next_;
+  is_in_doubt_ = false;
+  tell(disk_.renewals);
+  confirm_news();
 }
 
 }  // namespace driftlock

@@ -1,60 +1,79 @@
-// HorizonPlan: decides which lease horizon to write to disk, and which one the engines may use
-// meanwhile. The horizon is written ahead of need, and lowered when a long lease ends or its
-// session holds nothing. Owned by the writing thread; it does no I/O itself.
+// HorizonPlan: decides which lease horizon to write to disk, and what the engines may rely on. The
+// horizon is written ahead of need. All its times are steady. Owned by the writing thread; it does
+// no I/O itself.
 //
-// Invariant: the engines' horizon is never later than the one on disk. The one on disk is lowered
-// only after every engine has scanned its sessions under the lower horizon.
+// A single node's plan also confirms the rosters' long sessions. It gives their slots a later
+// horizon, for as long as the sessions are listed.
+//
+// Invariant: the disk covers usual(), and each confirmed session for a term after the last
+// renewal that the engines may make.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
+#include <vector>
 
+#include "src/base/instants.hpp"
 #include "src/lock/failover/lease_horizon.hpp"
+#include "src/lock/failover/roster.hpp"
 
 namespace driftlock {
 
+// What earlier incarnations may have granted.
+struct EarlierLeases {
+  LeaseHorizon horizon;
+  Duration unrecorded{};  // leases that are not in `horizon` end this long after the start
+
+  // Takes those leases into the horizon.
+  void date(const ClockNow& now) {
+    if (unrecorded != Duration::zero()) horizon.raise_all((now.latest() + unrecorded).ns);
+    unrecorded = {};
+  }
+};
+
 class HorizonPlan {
  public:
-  // A horizon less than `least_ns` past the needed one is raised to `ahead_ns` past it. A horizon
-  // `worth_ns` later than that target is lowered.
+  // A horizon less than `least` past the needed one is raised to `ahead` past it.
   struct Steps {
-    Nanoseconds ahead_ns = 0;
-    Nanoseconds least_ns = 0;
-    Nanoseconds worth_ns = 0;
+    Duration ahead{};
+    Duration least{};
   };
-  // `falls`: the horizon may be lowered. False in a cluster, whose other nodes rely on it.
-  HorizonPlan(const Steps& steps, const LeaseHorizon& on_disk, bool falls)
-      : steps_(steps), falls_(falls), disk_(on_disk), promised_(on_disk), inherited_(on_disk) {}
+  HorizonPlan(const Steps& steps, const EarlierLeases& before, std::vector<Roster*> rosters);
 
-  // At a single node, call before look(), with ClockReading::jumped_ahead_ns. A next incarnation
-  // moves the horizon on disk by the clock's steps, so a step back gains no time.
-  void follow_clock(Nanoseconds jumped_ns, std::uint64_t surveys);
-  [[nodiscard]] Nanoseconds jumped() const { return jumped_ns_; }
-  // While this is true, nothing may be written: on_disk() can be too short by the last step.
-  [[nodiscard]] bool awaits_survey(std::uint64_t surveys) const { return surveys < followed_by_; }
-  // What is to be written now, if anything. `surveys`: how many each engine has made.
-  [[nodiscard]] std::optional<LeaseHorizon> look(const LeaseHorizon& needed, std::uint64_t surveys);
-  void written(const LeaseHorizon& horizon) {
-    disk_ = promised_ = horizon;
-    inherited_ = inherited_.capped_by(horizon);
-  }
-  [[nodiscard]] const LeaseHorizon& on_disk() const { return disk_; }
-  // To be told to the engines after each look() and written().
-  [[nodiscard]] const LeaseHorizon& promised() const { return promised_; }
+  // What is to be written now, if anything. `needed`: the horizon for all slots. `is_outdated`: the
+  // record must be written for another reason.
+  [[nodiscard]] std::optional<LeaseHorizon> look(const ClockNow& now, SteadyInstant needed,
+                                                 bool is_outdated);
+  // The last result of look() is on the disk. tell(until) must let the engines renew long sessions
+  // until then, so that the sessions that are confirmed next get their whole term.
+  void written(const std::function<void(SteadyInstant)>& tell);
+
+  [[nodiscard]] SteadyInstant usual() const { return disk_.usual; }
+  // Adds the leases of earlier incarnations that may still run.
+  [[nodiscard]] LeaseHorizon with_earlier(LeaseHorizon horizon, const ClockNow& now);
 
  private:
-  [[nodiscard]] std::optional<LeaseHorizon> lower(const LeaseHorizon& due,
-                                                  const LeaseHorizon& least, std::uint64_t surveys);
+  struct Record {
+    LeaseHorizon horizon;
+    SteadyInstant usual;
+    SteadyInstant renewals;  // long sessions may be renewed until then
+  };
 
-  Steps steps_;
-  bool falls_;
-  LeaseHorizon disk_;
-  LeaseHorizon promised_;
-  LeaseHorizon inherited_;  // from earlier incarnations; never past disk_
-  // The first survey that covers all leases from before the lowering.
-  std::optional<std::uint64_t> lowered_by_;
-  Nanoseconds jumped_ns_ = kLongAgo;
-  std::uint64_t followed_by_ = 0;  // the first survey that began after the last step
+  [[nodiscard]] bool take_news();
+  [[nodiscard]] LeaseHorizon with_long_sessions(LeaseHorizon horizon, SteadyInstant renewals) const;
+  void confirm_news();
+
+  const Steps steps_;
+  EarlierLeases before_;
+  const std::vector<Roster*> rosters_;
+  std::vector<std::uint64_t> taken_;  // by lcore: the number of the last news
+  std::map<std::pair<std::size_t, std::uint32_t>, RosterEntry> long_sessions_;  // by lcore, session
+  bool has_unconfirmed_ = false;
+  bool is_in_doubt_ = false;  // a write that has failed may still have replaced `disk_`
+  Record disk_;
+  Record next_;
 };
 
 }  // namespace driftlock

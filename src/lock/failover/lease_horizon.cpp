@@ -51,16 +51,6 @@ LeaseHorizon LeaseHorizon::later_by(Nanoseconds duration) const {
   return later;
 }
 
-LeaseHorizon LeaseHorizon::capped_by(const LeaseHorizon& other) const {
-  const LeaseHorizon& low = all_ns_ < other.all_ns_ ? *this : other;
-  const LeaseHorizon& high = all_ns_ < other.all_ns_ ? other : *this;
-  LeaseHorizon capped(low.all_ns_);
-  for (const SlotEnd& each : low.longer()) {
-    capped.raise(each.slot, std::min(each.end_ns, high.of(each.slot)));
-  }
-  return capped;
-}
-
 bool LeaseHorizon::covers(const LeaseHorizon& other) const {
   return all_ns_ >= other.all_ns_ &&
          std::ranges::all_of(other.longer(),

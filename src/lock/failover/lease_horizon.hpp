@@ -32,7 +32,6 @@ class LeaseHorizon {
   void raise(std::uint16_t slot, Nanoseconds end_ns);
   void raise(const LeaseHorizon& other);
   [[nodiscard]] LeaseHorizon later_by(Nanoseconds duration) const;
-  [[nodiscard]] LeaseHorizon capped_by(const LeaseHorizon& other) const;  // in every slot
 
   // Whether this is as late as the other in every slot.
   [[nodiscard]] bool covers(const LeaseHorizon& other) const;

@@ -1,4 +1,4 @@
-// The duties of an engine in a cluster: which slots to serve, under which epoch, and who owns the
+// The duties of an engine: which slots to serve, under which epoch, and who owns the
 // others. Built by the cluster thread, handed to the lcore by a task between two bursts, and
 // immutable until replaced.
 #pragma once
@@ -30,6 +30,8 @@ struct SlotDuty {
   std::uint64_t owner = 0;  // wire::endpoint_word() of the owner; 0 = unknown
   // Earlier owners may have stored kept locks. Nothing fresh is granted until they are loaded.
   bool awaits_kept = false;
+
+  friend bool operator==(const SlotDuty&, const SlotDuty&) = default;
 };
 
 struct Duties {

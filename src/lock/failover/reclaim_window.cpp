@@ -28,13 +28,16 @@ ReclaimWindow::ReclaimWindow(std::uint32_t map_version, const Epochs& epochs,
   for (const RosterEntry* entry : sorted) {
     const auto session = static_cast<std::uint32_t>(sessions_.size());
     sessions_.push_back({entry->lease.client_id, entry->lease.client_life, entry->lease.until_ns});
-    if (entry->lease.any_lock) busy_.push_back(session);
+    if (entry->lease.any_lock && entry->namespaces.empty())
+      busy_[kAllNamespaces].push_back(session);
+    for (const std::uint16_t space : entry->namespaces) busy_[space].push_back(session);
     for (const LockPrint lock : entry->locks) {
       if (epochs[slot_of(lock)] != 0) holds_.push_back({place_of(lock), session});
     }
   }
   std::ranges::sort(holds_, {}, &Hold::place);
-  std::ranges::sort(busy_, {}, [this](std::uint32_t each) { return sessions_[each].until_ns; });
+  for (auto& [space, busy] : busy_)
+    std::ranges::sort(busy, {}, [this](std::uint32_t each) { return sessions_[each].until_ns; });
 }
 
 void ReclaimWindow::take(const ReclaimsComplete& word) {
@@ -43,22 +46,36 @@ void ReclaimWindow::take(const ReclaimsComplete& word) {
   for (; session != sessions_.end() && kByClient(*session) == kByClient(word); ++session) {
     session->until_ns = kLongAgo;
   }
-  while (!busy_.empty() && sessions_[busy_.back()].until_ns == kLongAgo) busy_.pop_back();
+  for (auto& [space, busy] : busy_) {
+    while (!busy.empty() && last_end(busy) == kLongAgo) busy.pop_back();
+  }
 }
 
-bool ReclaimWindow::keeps(LockPrint lock, Nanoseconds earliest_ns) const {
-  return keeps(place_of(lock), place_of(lock), earliest_ns);
+bool ReclaimWindow::keeps(LockPrint lock, std::uint16_t namespace_id,
+                          Nanoseconds earliest_ns) const {
+  for (const std::uint32_t space : {kAllNamespaces, std::uint32_t{namespace_id}}) {
+    const auto busy = busy_.find(space);
+    if (busy != busy_.end() && last_end(busy->second) >= earliest_ns) return true;
+  }
+  return is_held(place_of(lock), place_of(lock), earliest_ns);
 }
 
 bool ReclaimWindow::reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const {
-  return keeps(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
+  return any_lock_until() >= earliest_ns ||
+         is_held(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
 }
 
-bool ReclaimWindow::keeps(std::uint32_t first, std::uint32_t last, Nanoseconds earliest_ns) const {
+Nanoseconds ReclaimWindow::any_lock_until() const {
+  Nanoseconds until_ns = kLongAgo;
+  for (const auto& [space, busy] : busy_) until_ns = std::max(until_ns, last_end(busy));
+  return until_ns;
+}
+
+bool ReclaimWindow::is_held(std::uint32_t first, std::uint32_t last,
+                            Nanoseconds earliest_ns) const {
   const auto is_awaited = [&](std::uint32_t each) {
     return sessions_[each].until_ns >= earliest_ns;
   };
-  if (!busy_.empty() && is_awaited(busy_.back())) return true;
   const auto from = std::ranges::lower_bound(holds_, first, {}, &Hold::place);
   const auto to = std::ranges::upper_bound(holds_, last, {}, &Hold::place);
   return std::any_of(from, to, [&](const Hold& hold) { return is_awaited(hold.session); });
@@ -73,15 +90,13 @@ void ReclaimWindows::open(std::unique_ptr<ReclaimWindow>& window, std::uint32_t 
 }
 
 void ReclaimWindows::take(std::uint32_t session, const ReclaimsComplete& word) {
-  if (words_.empty()) return;
-  words_[session] = word;
+  if (!words_.empty() && word.map_version != 0) words_[session] = word;
   tell_windows(word);
 }
 
 void ReclaimWindows::take_death(std::uint64_t client_id, std::uint64_t client_life) {
-  if (deaths_.empty()) return;
   const ReclaimsComplete word{client_id, client_life, ~std::uint32_t{0}};
-  deaths_[died_++ % deaths_.size()] = word;
+  if (!deaths_.empty()) deaths_[died_++ % deaths_.size()] = word;
   tell_windows(word);
 }
 

@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <memory_resource>
 #include <span>
@@ -19,6 +20,7 @@
 namespace driftlock {
 
 // A client's statement that, under this map, it has reclaimed all its locks in one owner's slots.
+// The window of a restarted single node, and the statements for it, have the map version 0.
 struct ReclaimsComplete {
   std::uint64_t client_id = 0;
   std::uint64_t client_life = 0;
@@ -38,10 +40,14 @@ class ReclaimWindow {
   }
   void take(const ReclaimsComplete& word);
   // Whether a session that is awaited may hold the lock, or any in the slot.
-  [[nodiscard]] bool keeps(LockPrint lock, Nanoseconds earliest_ns) const;
+  [[nodiscard]] bool keeps(LockPrint lock, std::uint16_t namespace_id,
+                           Nanoseconds earliest_ns) const;
   [[nodiscard]] bool reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const;
+  // Until then, a whole namespace is awaited.
+  [[nodiscard]] Nanoseconds any_lock_until() const;
 
  private:
+  static constexpr std::uint32_t kAllNamespaces = 1U << 16U;
   struct Awaited {
     std::uint64_t client_id = 0;
     std::uint64_t client_life = 0;
@@ -51,13 +57,18 @@ class ReclaimWindow {
     std::uint32_t place = 0;  // the lock's print, with its slot in the highest bits
     std::uint32_t session = 0;
   };
-  [[nodiscard]] bool keeps(std::uint32_t first, std::uint32_t last, Nanoseconds earliest_ns) const;
+  [[nodiscard]] bool is_held(std::uint32_t first, std::uint32_t last,
+                             Nanoseconds earliest_ns) const;
+  [[nodiscard]] Nanoseconds last_end(const std::vector<std::uint32_t>& sessions) const {
+    return sessions.empty() ? kLongAgo : sessions_[sessions.back()].until_ns;
+  }
 
   std::uint32_t map_version_;
   Epochs epochs_;
-  std::vector<Awaited> sessions_;    // by client
-  std::vector<Hold> holds_;          // by place
-  std::vector<std::uint32_t> busy_;  // sessions that may hold any lock; the longest lease last
+  std::vector<Awaited> sessions_;  // by client
+  std::vector<Hold> holds_;        // by place
+  // By namespace: the sessions that may hold any lock in it, the longest lease last.
+  std::map<std::uint32_t, std::vector<std::uint32_t>> busy_;
 };
 
 // The windows of one lcore: those of the latest failures.

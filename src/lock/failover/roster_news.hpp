@@ -1,5 +1,5 @@
-// An lcore's roster changes (roster.hpp), in order: plain values that cross a ring to the cluster
-// thread, and go on to the other nodes.
+// An lcore's roster changes (roster.hpp), in order: plain values that cross a ring to another
+// thread, and go on to the other nodes or to the disk.
 #pragma once
 
 #include <array>
@@ -13,23 +13,44 @@
 
 namespace driftlock {
 
-// As many as fit a datagram. A session with more is listed as one that may hold any lock.
+// As many as fit a datagram. A session with more is listed with its namespaces.
 inline constexpr std::size_t kListedLocksMax = 224;
+// The names that a session may ask for before it is listed with its namespaces. With more
+// namespaces than this, it is listed with all.
+inline constexpr std::size_t kAskedMax = 16;
 
 // A session's client, and how long its locks stay taken.
 struct ListedLease {
   std::uint64_t client_id = 0;
   std::uint64_t client_life = 0;    // 0: the session has no client
-  Nanoseconds until_ns = kLongAgo;  // TAI, as it was when listed
+  Nanoseconds until_ns = kLongAgo;  // steady, as it was when listed
   Nanoseconds term_ns = 0;          // longest term of any later renewal; 0: no more renewals
-  bool any_lock = false;            // if false, only the named locks
+  bool any_lock = false;            // in its namespaces; if false, only the named locks
+};
+
+// A listed session, in a form for threads that may allocate.
+struct RosterEntry {
+  ListedLease lease;
+  std::vector<LockPrint> locks;
+  std::vector<std::uint16_t> namespaces{};  // with `any_lock`; none: all
+
+  [[nodiscard]] bool empty() const { return !lease.any_lock && locks.empty(); }
 };
 
 struct SessionNews {
   std::uint32_t session = 0;  // index in the session table; replaces any earlier entry there
   ListedLease lease;
-  std::uint32_t lock_count = 0;
+  std::uint16_t lock_count = 0;
+  std::uint16_t namespace_count = 0;
+  std::array<std::uint16_t, kAskedMax> namespaces{};
   std::array<LockPrint, kListedLocksMax> locks{};
+
+  [[nodiscard]] bool empty() const { return !lease.any_lock && lock_count == 0; }
+  [[nodiscard]] RosterEntry entry() const {
+    return {lease,
+            {locks.begin(), locks.begin() + lock_count},
+            {namespaces.begin(), namespaces.begin() + namespace_count}};
+  }
 };
 
 // The slots in which every lease that may run is that of a listed session.
@@ -40,13 +61,5 @@ struct ListedSlots {
 };
 
 using RosterNews = std::variant<SessionNews, ListedSlots>;
-
-// A listed session, in a form for threads that may allocate.
-struct RosterEntry {
-  ListedLease lease;
-  std::vector<LockPrint> locks;
-
-  [[nodiscard]] bool empty() const { return !lease.any_lock && locks.empty(); }
-};
 
 }  // namespace driftlock

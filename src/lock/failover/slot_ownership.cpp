@@ -9,21 +9,16 @@ namespace driftlock {
 
 using wire::Status;
 
-const SlotDuty& SlotOwnership::clustered_duty_of(const LockKey& name) const {
+const SlotDuty& SlotOwnership::own_duty_of(const LockKey& name) const {
   return duty_of_slot(slot_of(name));
 }
 
 const SlotDuty& SlotOwnership::duty_of_slot(std::uint16_t slot) const {
-  if (duties_ == nullptr) return kForeign;
+  if (same_duty_ != nullptr) return *same_duty_;
   return returned_.test(slot) ? kReturned : duties_->slots[slot];
 }
 
-const SlotDuty& SlotOwnership::lone_duty_of_slot(std::uint16_t slot) const {
-  const auto found = std::ranges::find(longer_, slot, &LongLease::slot);
-  return found == longer_.end() ? alone_ : found->duty;
-}
-
-const SlotDuty& SlotOwnership::clustered_duty_of_lock(std::uint32_t lock) const {
+const SlotDuty& SlotOwnership::own_duty_of_lock(std::uint32_t lock) const {
   return duty_of_slot(ledger_.slot_of_lock(lock));
 }
 
@@ -31,15 +26,15 @@ const ReclaimWindow* SlotOwnership::window_of(std::uint16_t slot) const {
   return stopped_ ? nullptr : windows_.of(slot, duty_of_slot(slot).epoch);
 }
 
-bool SlotOwnership::is_awaited(const ClockReading& now, LockPrint lock) const {
+bool SlotOwnership::is_awaited(const ClockReading& now, LockPrint lock,
+                               std::uint16_t namespace_id) const {
   const ReclaimWindow* window = window_of(slot_of(lock));
-  return window == nullptr || window->keeps(lock, steady_earliest(now));
+  return window == nullptr || window->keeps(lock, namespace_id, steady_earliest(now));
 }
 
-bool SlotOwnership::may_be_reclaimed(const ClockReading& now, LockPrint lock) const {
-  const std::uint16_t slot = slot_of(lock);
-  const SlotDuty& duty = options_.clustered ? duty_of_slot(slot) : lone_duty_of_slot(slot);
-  return has_unknown_holders(now, duty) && is_awaited(now, lock);
+bool SlotOwnership::may_be_reclaimed(const ClockReading& now, const LockKey& name) const {
+  return has_unknown_holders(now, duty_of(name)) &&
+         is_awaited(now, print_of(name), name.namespace_id);
 }
 
 bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) const {
@@ -51,9 +46,9 @@ bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) cons
   return window != nullptr && !window->reserves_slot(slot, steady_earliest(now));
 }
 
-bool SlotOwnership::serves_in_cluster(const LockKey& name, const ClockReading& now,
-                                      RequestSlot& slot) const {
-  const SlotDuty& duty = clustered_duty_of(name);
+bool SlotOwnership::serves_slot(const LockKey& name, const ClockReading& now,
+                                RequestSlot& slot) const {
+  const SlotDuty& duty = duty_of(name);
   // Without a clock the ownership lease ends soon. The client should wait for the next owner.
   const bool is_replaced =
       now.state == ClockState::kLost && serve_until_ns_.load(std::memory_order_relaxed) != kNever;
@@ -72,39 +67,26 @@ void SlotOwnership::set_duties(const Duties* duties) {
     if (kept && before.epoch != after.epoch) returned_.set(slot);
   }
   duties_ = duties;
+  review_duties();
 }
 
-Nanoseconds SlotOwnership::last_handed_over_end() const {
-  Nanoseconds last_ns = kLongAgo;
-  for (const LongLease& each : longer_) last_ns = std::max(last_ns, each.duty.leases_until_tai_ns);
-  last_ns = std::max(last_ns, options_.ready_after_tai_ns);
-  if (duties_ != nullptr) {
-    for (const SlotDuty& duty : duties_->slots) {
-      last_ns = std::max(last_ns, duty.leases_until_tai_ns);
-    }
-  }
-  return as_set(last_ns);
-}
-
-void SlotOwnership::add_leases_before(const ClockReading& now, LeaseHorizon& needed) const {
-  // The earlier leases' ends are unknown, and must not be written as "never". Until the clock is
-  // judged the disk keeps them; after stop_granting() the next incarnation waits as for an unknown
-  // past.
-  if (stopped_ || set_ahead_before_ns_.load(std::memory_order_relaxed) == kNever) return;
-  const Nanoseconds earliest_ns = now.tai.earliest;
-  if (ready_after() >= earliest_ns) needed.raise_all(ready_after());
-  for (const LeaseHorizon::SlotEnd& each : options_.slots_ready_after) {
-    const Nanoseconds end_ns = as_set(each.end_ns);
-    if (end_ns >= earliest_ns) needed.raise(each.slot, end_ns);
-  }
+void SlotOwnership::review_duties() {
+  if (duties_ == nullptr) return;
+  const SlotDuty& first = duties_->slots.front();
+  const bool are_alike =
+      returned_.none() && std::ranges::count(duties_->slots, first) == kSlotCount;
+  same_duty_ = are_alike ? &first : nullptr;
+  awaits_kept_ = std::ranges::any_of(duties_->slots, &SlotDuty::awaits_kept);
 }
 
 void SlotOwnership::write_map(const wire::SlotMapRequest& request, std::span<wire::More> more,
                               wire::SlotMapReply& reply) {
+  if (!options_.clustered) {
+    reply.is_alone = 1;
+    return;
+  }
   if (duties_ == nullptr) {
-    // A cluster node has no duties yet.
-    if (options_.clustered) reply.status = Status::kNotReady;
-    if (!options_.clustered) reply.is_alone = 1;
+    reply.status = Status::kNotReady;
     return;
   }
   std::span<const std::uint8_t> bytes = duties_->map_bytes;

@@ -18,7 +18,7 @@ constexpr std::uint32_t kEpochGapMin = 256;
 
 // One node may inherit the slots of all others, and must have room for their records.
 std::uint32_t KeptLocks::share_of_table() const {
-  const std::uint64_t own = ledger_.options.horizon_only_rises ? ledger_.own_slots : kSlotCount;
+  const std::uint64_t own = ledger_.options.has_peers ? ledger_.own_slots : kSlotCount;
   return static_cast<std::uint32_t>((ledger_.options.kept_max * own + kSlotCount - 1) / kSlotCount);
 }
 
@@ -99,23 +99,23 @@ void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
   if (!hold.stored.value.empty()) {
     const std::uint32_t lock = find_lock(hold.stored.name());
     if (lock != kNil && ledger_.holder_under(lock, hold.stored.token) != kNil) return;
-    if (authority_.ownership.may_be_reclaimed(now, print_of(hold.stored.name())))
+    if (authority_.ownership.may_be_reclaimed(now, hold.stored.name()))
       return ledger_.kept.set_due(hold, saturating_add(now_ns, kReclaimCheckNs));
   }
   if (!std::exchange(hold.is_deleted, true)) ledger_.kept.note_change(hold);
 }
 
 // In a cluster a step back is not stored: the other clocks may not have made it, and a later owner
-// would end the lock early.
+// would end the lock early. A single node's store follows all steps by itself.
 void KeptLocks::clock_was_set(Nanoseconds by_ns) {
-  const bool is_alone = !ledger_.options.horizon_only_rises;
+  const bool has_peers = ledger_.options.has_peers;
   ledger_.kept.visit([&](KeptHold& hold) {
     ledger_.kept.set_due(hold, kLongAgo);
-    if (!hold.is_kept() || (!is_alone && !shifts_kept_in_cluster(by_ns))) return;
+    if (!hold.is_kept() || (has_peers && !shifts_kept_in_cluster(by_ns))) return;
     DRIFTLOCK_MARK("kept-over-a-clock-step", true);
     hold.keep_until(std::max<Nanoseconds>(1, after_setting(hold.stored.until_ns, by_ns)));
     hold.stored_until_ns = std::min(hold.stored_until_ns, hold.stored.until_ns);
-    if (is_alone || by_ns > 0) ledger_.kept.note_change(hold);
+    if (has_peers && by_ns > 0) ledger_.kept.note_change(hold);
   });
 }
 

@@ -103,7 +103,7 @@ Status KeptRequests::check_handle(const Subject& subject, std::uint64_t secret) 
 // For the holder. It may have no record yet.
 Status KeptRequests::open_record(Subject& subject, const ClockReading& now) {
   if (subject.claim == kNil) {
-    const bool may_come = authority_.ownership.may_be_reclaimed(now, print_of(subject.name)) ||
+    const bool may_come = authority_.ownership.may_be_reclaimed(now, subject.name) ||
                           (subject.hold != nullptr && subject.hold->is_suspended());
     return may_come ? Status::kMoving : Status::kNotHeld;
   }

@@ -45,7 +45,7 @@ struct KeptChange {
   bool is_last = false;       // the engine has forgotten the record, and needs no receipt
   std::uint32_t epoch = 0;    // of its slot. The change is void if the slot has another one by now
   std::uint64_t version = 0;  // rises with every change in one engine
-  Nanoseconds jumped_ns = 0;  // in a cluster: the steps of the clock that the hold's end is by
+  Nanoseconds jumped_ns = 0;  // the steps of the clock that the hold's end is by
 };
 
 // Tells the engine that a change is stored.

@@ -41,7 +41,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
   const std::uint32_t session = asked.session;
   const wire::AcquireRequest& request = asked.request;
   // A take-over cannot wait in the queue until it is covered: others would go first.
-  if (!asked.covered && ledger_.options.has_standby && (request.flags & wire::kTakeOver) != 0) {
+  if (!asked.covered && (request.flags & wire::kTakeOver) != 0) {
     return Status::kMoving;
   }
   const std::uint64_t client_id = ledger_.sessions.at(session).client_id;
@@ -71,7 +71,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
                     permits.wanted,
                     permits.size,
                     authority_.ownership.may_grant(now, name),
-                    authority_.leases.covers(ledger_.sessions.at(session), name, now)};
+                    authority_.leases.covers(session, key_hash, name)};
   if (asked.granting == Status::kNotReady) {
     slot.granted = {0, static_cast<std::uint64_t>(
                            authority_.ownership.leases_until(authority_.ownership.duty_of(name)))};
@@ -213,7 +213,7 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
 
 void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& slot,
                           const ClockReading& now) {
-  // A try-lock waits only for the recall of an early grant, or for the horizon to reach the disk.
+  // A try-lock waits only for the recall of an early grant, or for the roster.
   const bool tries = asked.request.wait_ns == 0;
   const bool waited = (asked.request.flags & wire::kWaitedBefore) != 0;
   const bool parks = !tries && (asked.request.flags & wire::kMayPark) != 0;

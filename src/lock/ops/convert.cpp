@@ -29,7 +29,7 @@ void LockOperations::convert(std::uint32_t session, const wire::ConvertRequest& 
   if (!lowers) {
     slot.status = authority_.ownership.may_grant(now, lock);
   } else if (ledger_.namespaces.fence(request.namespace_id) &&
-             authority_.ownership.may_be_reclaimed(now, ledger_.print_of_lock(lock))) {
+             authority_.ownership.may_be_reclaimed(now, lock_named_by(request))) {
     // A client that took it over at the former owner may still reclaim.
     slot.status = Status::kMoving;
   }

@@ -27,9 +27,12 @@ void Questions::tell(std::uint32_t session, const wire::Request& request, std::u
       break;
     case Op::kReclaimComplete: {
       const Session& from = ledger_.sessions.at(session);
+      const auto& word = wire::as<wire::ReclaimCompleteRequest>(request);
+      const std::uint64_t life = ledger_.sessions.origin(from).client_life;
       authority_.windows.take(session,
-                              {from.client_id, ledger_.sessions.origin(from).client_life,
-                               wire::as<wire::ReclaimCompleteRequest>(request).map_version});
+                              word.former_life != 0
+                                  ? ReclaimsComplete{from.client_id, word.former_life, 0}
+                                  : ReclaimsComplete{from.client_id, life, word.map_version});
       break;
     }
     default:

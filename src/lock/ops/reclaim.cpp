@@ -46,8 +46,8 @@ Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uin
   if (ledger_.kept.is_forced(request.token)) return Status::kNotHeld;
   if (std::uint64_t{request.token} >> kTokenCounterBits >= duty.epoch) return Status::kDenied;
   if (now.state == ClockState::kLost) return Status::kClockLost;
-  const bool released = !authority_.ownership.may_be_reclaimed(now, print_of(name)) &&
-                        !is_held(key_hash, name, held_as);
+  const bool released =
+      !authority_.ownership.may_be_reclaimed(now, name) && !is_held(key_hash, name, held_as);
   // Every lease of the incarnation before is over, this one too.
   const bool over = now.tai.earliest > authority_.ownership.leases_until(duty);
   return over || released ? Status::kNotHeld : Status::kOk;
@@ -150,12 +150,8 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   if (slot.status == Status::kOk && out_.losses.has(session_index, token))
     slot.status = Status::kNotHeld;
   if (slot.status != Status::kOk) return;
-  if (!authority_.leases.covers_reclaim(ledger_.sessions.at(session_index), name, now)) {
-    // The client retries; the lease must first be on disk or on the roster.
-    slot.status = Status::kMoving;
-    // Surveys check a session for such answers until then.
-    std::uint32_t& until_s = ledger_.sessions.at(session_index).first_end_s;
-    until_s = std::max(until_s, static_cast<std::uint32_t>(now.tai.latest / kSecond + 2));
+  if (!authority_.leases.covers_reclaim(session_index, key_hash, name)) {
+    slot.status = Status::kMoving;  // the client retries
     return;
   }
   end_waits_of_another_mode(key_hash, name, permits.size, now);

@@ -34,7 +34,6 @@ std::uint32_t SessionTable::allocate(bool encrypted) {
   session = Session{};
   origins_[index] = {};
   session.state = SessionState::kActive;
-  session.first_end_s = 0;
   session.id = (std::uint64_t{epoch_} << (2 * kIndexBits)) | (generation << kIndexBits) | index;
   if (encrypted) session.id |= kEncryptedBit;
   slots_.clear_own(index);

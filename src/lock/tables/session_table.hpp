@@ -63,11 +63,7 @@ struct alignas(64) Session {
   std::uint64_t id = 0;  // kept after the session has ended
   Nanoseconds lease_end_ns = 0;
   ClaimList claims;
-  union {
-    std::uint32_t next = kNil;  // of a record that is free, ends or lingers: the next such one
-    // Active session: the lease end that it was told while it held nothing.
-    std::uint32_t first_end_s;
-  };
+  std::uint32_t next = kNil;  // of a record that is free, ends or lingers: the next such one
   SessionState state = SessionState::kFree;
   std::uint8_t slot_count = 0;
   std::uint16_t lock_delay_ms = 0;  // how long its locks outlast its lease

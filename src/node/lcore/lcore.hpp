@@ -23,7 +23,7 @@ struct Lcore {
   Keyring keyring;
   std::unique_ptr<Speculator> speculator;  // null: contention is not predicted
   std::unique_ptr<Engine> engine;
-  std::unique_ptr<Duties> duties;          // null: it serves every lock
+  std::unique_ptr<Duties> duties;          // null until the node has joined
   std::unique_ptr<ProfileTable> profiles;  // null: profiling is off
   FastPathCounters counters;
   RefusedOpens refused{64};  // shared with the main thread
@@ -59,19 +59,6 @@ template <typename Read>
   Nanoseconds wanted = kLongAgo;
   for (const auto& lcore : lcores) wanted = std::max(wanted, lcore->engine->lease_end_wanted());
   return wanted;
-}
-
-// The end of the leases that clients rely on.
-[[nodiscard]] inline LeaseHorizon leases_needed(const Lcores& lcores) {
-  LeaseHorizon needed;
-  for (const auto& lcore : lcores) needed.raise(lcore->engine->leases_needed());
-  return needed;
-}
-// The least number of complete lease surveys of any lcore.
-[[nodiscard]] inline std::uint64_t lease_surveys(const Lcores& lcores) {
-  std::uint64_t surveys = ~std::uint64_t{0};
-  for (const auto& lcore : lcores) surveys = std::min(surveys, lcore->engine->lease_surveys());
-  return surveys;
 }
 
 // Whether all lcores are ready to grant.

@@ -7,8 +7,8 @@
 #include "src/node/admin/cluster_problems.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/etcd/etcd_json.hpp"
-#include "src/node/kept/kept_file_io.hpp"
 #include "src/node/settings/backup.hpp"
+#include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 
 namespace driftlock {

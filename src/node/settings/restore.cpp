@@ -11,10 +11,10 @@
 #include "src/base/time_text.hpp"
 #include "src/cluster/kept/kept_record.hpp"
 #include "src/node/etcd/own_etcd.hpp"
-#include "src/node/kept/kept_file_io.hpp"
 #include "src/node/settings/backup.hpp"
 #include "src/node/settings/cluster_keyring.hpp"
 #include "src/node/settings/node_settings.hpp"
+#include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 
 namespace driftlock {

@@ -23,7 +23,7 @@
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
 #include "src/clock/published_steps.hpp"
-#include "src/cluster/records/slot_map.hpp"
+#include "src/cluster/single/single_node.hpp"
 #include "src/wire/slots.hpp"
 
 namespace driftlock {
@@ -127,18 +127,21 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
   }
   life->past_ = past;
   life->judge_past();
+  if (past.in_cluster) life->horizon_before_.raise_all(life->horizon_before_.last());
   if (life->last_epoch_ + lcores >= cluster::kEpochEnd)
     return Error{option + "the epochs are used up"};
   life->epoch_ = life->last_epoch_ + 1;
   life->last_epoch_ += lcores;
   const bool one_word = standby.find_first_of(" \t\n") == std::string::npos;
-  if (one_word && standby.size() < kRecordBytes / 2) life->standby_ = standby;
+  if (one_word && !past.in_cluster && standby.size() < kRecordBytes / 2) life->standby_ = standby;
   // Twice: from then on both files are there, and a full disk does no harm.
   for (int i = 0; i < 2; ++i) {
-    const Status recorded = life->write(life->horizon_before_, life->written_before_, false);
+    const Status recorded =
+        life->write(life->horizon_before_, life->written_before_, false, life->unrecorded_);
     if (!recorded.ok()) return Error{option + recorded.error().message};
   }
-  if (!life->standby_left_.empty()) remove_file(life->standby_left_);  // the disk has it now
+  // If this file is missing at the next start, the memory was lost.
+  static_cast<void>(life->record_standby(0, up_ns()));
   unlink((directory + kNewService).c_str());
   return life;
 }
@@ -184,17 +187,6 @@ void Life::allow_for_rollback() {
   floor_.first_token = used.first_token;
 }
 
-// The node's clock has not been read yet. Any time will do that is tied to the machine's uptime:
-// clock_set_ahead() makes up the difference.
-void Life::wait_for_unknown_leases(Nanoseconds wait_ns) {
-  const Written& then = written_before_;
-  const Nanoseconds now_ns = then.this_boot && then.tai_ns != kLongAgo
-                                 ? then.tai_ns + (up_ns() - then.up_ns)
-                                 : std::max(then.tai_ns, unix_ns() + kTaiOffsetNs);
-  written_before_ = {now_ns, up_ns(), true};
-  horizon_before_.raise_all(saturating_add(now_ns, wait_ns));
-}
-
 // No client's word uses up the epochs.
 void Life::doubt_past(std::uint64_t epoch) {
   constexpr std::uint64_t kAheadMax = 1024;
@@ -207,25 +199,17 @@ void Life::doubt_past(std::uint64_t epoch) {
 Status Life::go_on_above(std::uint32_t epoch) {
   doubted_ = true;
   see_epoch(epoch, 0);
-  return write(horizon_before_, written_before_, false);
+  return write(horizon_before_, written_before_, false, unrecorded_);
 }
 
-Nanoseconds Life::clock_set_ahead(const ClockReading& now, Nanoseconds longest_ns) const {
-  const Written& written = written_before_;
-  // As before format 2: it was written at most so long before the last lease's end.
-  const Nanoseconds then_ns = written.tai_ns != kLongAgo
-                                  ? written.tai_ns
-                                  : saturating_add(horizon_before_.last(), -longest_ns);
-  if (!written.this_boot) return std::min<Nanoseconds>(0, saturating_add(now.tai.latest, -then_ns));
-  constexpr Nanoseconds kSlowest = 1000;  // the clock that never steps may lose one part in so many
-  const Nanoseconds passed_ns = up_ns() - written.up_ns;
-  return now.tai.latest - then_ns - (passed_ns - passed_ns / kSlowest);
-}
-
-Interval Life::expected_time() const {
+Interval Life::expected_time(Duration longest) const {
   const Written& then = written_before_;
+  // Format 1 does not say when it was written, nor do those before 10 state the whole bound.
+  if (then.tai_ns == kLongAgo)
+    return {saturating_add(horizon_before_.last(), -longest.count()), kNever};
   if (!then.this_boot) return {then.tai_ns, kNever};
-  return after_uptime({then.tai_ns, then.latest_ns}, up_ns() - then.up_ns);
+  const Nanoseconds latest_ns = then.latest_ns == kNever ? then.tai_ns : then.latest_ns;
+  return after_uptime({then.tai_ns, latest_ns}, up_ns() - then.up_ns);
 }
 
 Status Life::record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai_ns, bool ended) {
@@ -233,7 +217,8 @@ Status Life::record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai
 }
 
 // The first version reads only the first four words, so those cover the longer leases too.
-Status Life::write(const LeaseHorizon& horizon, const Written& written, bool ended) {
+Status Life::write(const LeaseHorizon& horizon, const Written& written, bool ended,
+                   Duration unrecorded) {
   const std::uint32_t seen = seen_epoch_.load(std::memory_order_relaxed);
   const std::uint64_t map_version = map_version_.load(std::memory_order_relaxed);
   std::string text = "epoch " + std::to_string(std::max(last_epoch_, seen)) + " horizon_tai_ns " +
@@ -251,7 +236,10 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
   if (!standby_.empty()) text += " standby " + standby_;
   text += " serial " + std::to_string(++serial_);
   if (locked_at_ns_ != 0) text += " locked " + std::to_string(locked_at_ns_);
-  if (doubted_ || (doubted_until_joined_ && map_version == 0)) text += " doubted 1";
+  if (unrecorded != Duration::zero()) text += " owed " + std::to_string(unrecorded.count());
+  // Earlier versions do not read `owed`.
+  const bool owes_wait = unrecorded != Duration::zero() && !why_unknown_.empty();
+  if (doubted_ || owes_wait || (doubted_until_joined_ && map_version == 0)) text += " doubted 1";
   if (ended) text += " ended 1";
   text.resize(std::max(text.size(), kRecordBytes - 1), ' ');
   const Status replaced = replace_file(directory_, "life", text + "\n", 0600);
@@ -261,7 +249,7 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
   write_trace(past_.trace_file,
               {std::max(last_epoch_, seen), serial_,
                runs ? saturating_add(horizon.last(), written.up_ns - written.tai_ns) : 0, boot()});
-  if (std::exchange(stands_by_, false)) remove_file(standby_ + "/" + standby_name());
+  if (ended && !standby_.empty()) remove_file(memory_stem());
   recorded_epoch_ = seen;
   recorded_map_version_ = map_version;
   return done();
@@ -273,30 +261,25 @@ std::string Life::standby_name() const {
 }
 
 // The second number is the same moment by the machine's uptime, which no step of the clock changes.
-Status Life::record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns) {
+Status Life::record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns) const {
   if (standby_.empty()) return Error{"there is no other place for it"};
   std::string text = std::to_string(horizon_tai_ns) + " " +
                      std::to_string(saturating_add(horizon_tai_ns, up_ns() - now_tai_ns));
   text.resize(48, ' ');
-  stands_by_ = true;
   return replace_file(standby_, standby_name(), text + "\n", 0600);
 }
 
-// What was recorded there while this directory's disk failed.
-void Life::read_standby() {
-  const std::string path = standby_ + "/" + standby_name();
-  std::ifstream file(path);
+// What was recorded there while this directory's disk failed. False if the file is gone.
+bool Life::read_standby() {
+  std::ifstream file(memory_stem());
   Nanoseconds horizon_ns = 0;
-  if (!(file >> horizon_ns)) return;
-  const Written& then = written_before_;
-  if (Nanoseconds end_up_ns = 0; !(file >> end_up_ns)) {
-    horizon_before_.raise_all(horizon_ns);  // written by an earlier release
-  } else if (then.this_boot && then.tai_ns != kLongAgo) {
-    horizon_before_.raise_all(saturating_add(end_up_ns, then.tai_ns - then.up_ns));
-  } else {
+  if (!(file >> horizon_ns)) return false;
+  if (Nanoseconds end_up_ns = 0; file >> end_up_ns) {
     wait_for_unknown_leases(end_up_ns - up_ns());
+  } else {
+    horizon_before_.raise_all(horizon_ns);  // written by an earlier release
   }
-  standby_left_ = path;
+  return true;
 }
 
 Status Life::find_home(const std::string& place, std::uint64_t home) {
@@ -337,6 +320,7 @@ Status Life::read() {
     if (word == "usual") horizon_before_ = LeaseHorizon(std::strtoll(value.c_str(), nullptr, 10));
     if (word == "longer" && !read_slot_ends(value, horizon_before_)) return damaged(path);
     if (times.contains(word)) *times.at(word) = std::strtoll(value.c_str(), nullptr, 10);
+    if (word == "owed") wait_for_unknown_leases(std::strtoll(value.c_str(), nullptr, 10));
     if (word == "standby") standby_ = value;
     if (word == "serial") serial_ = std::strtoull(value.c_str(), nullptr, 10);
     if (word == "locked" && value != std::to_string(locked_at_ns_)) why_unknown_ = kCopied;
@@ -352,11 +336,8 @@ Status Life::read() {
   map_version_ = recorded_map_version_ = map_version_before_;
   const Status found = find_home(place, home);
   if (!found.ok()) return found;
-  if (home_ == home) {
-    read_standby();
-  } else {
-    may_have_stood_by_ = !ended && !standby_.empty();  // where nobody can look any more
-  }
+  if (!ended && !standby_.empty() && (home_ != home || !read_standby()))
+    wait_for_unknown_leases(cluster::SingleNode::kFallback.count());
   standby_.clear();
   return done();
 }

@@ -15,7 +15,7 @@
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
 #include "src/cluster/steady_time.hpp"
-#include "src/lock/failover/lease_horizon.hpp"
+#include "src/lock/failover/horizon_plan.hpp"
 #include "src/node/state/past.hpp"
 #include "src/wire/mac.hpp"
 
@@ -29,9 +29,9 @@ class Life {
     std::uint64_t hash_seed = 0;
   };
 
-  // `standby`: a directory in memory, for record_standby(). Makes the directory and the secrets if
-  // they are not there, and records the new epoch, or epochs: each lcore has one of its own,
-  // epoch() and up.
+  // `standby`: a directory in memory, for a single node's record_standby(). Makes the directory and
+  // the secrets if they are not there, and records the new epoch, or epochs: each lcore has one of
+  // its own, epoch() and up.
   [[nodiscard]] static Result<std::unique_ptr<Life>> begin(const std::string& directory,
                                                            std::uint32_t lcores = 1,
                                                            const std::string& standby = "",
@@ -44,9 +44,11 @@ class Life {
   [[nodiscard]] const Secrets& secrets() const { return secrets_; }
   // The latest lease ends of earlier incarnations; kLongAgo if there are none.
   [[nodiscard]] const LeaseHorizon& leases_before() const { return horizon_before_; }
+  // The same, with the leases that a single node cannot date without its clock.
+  [[nodiscard]] EarlierLeases earlier_leases() const { return {horizon_before_, unrecorded_}; }
 
   // Why the directory was not trusted; empty if it was. On a single node, epoch() and
-  // leases_before() allow for that.
+  // earlier_leases() allow for that.
   [[nodiscard]] const std::string& why_past_unknown() const { return why_unknown_; }
   [[nodiscard]] const TokenFloor& floor() const { return floor_; }
   // A cluster that this node founds begins above it.
@@ -59,13 +61,10 @@ class Life {
   // For a restore: the next incarnation begins above `epoch`, and does not trust the directory.
   [[nodiscard]] Status go_on_above(std::uint32_t epoch);
 
-  // How far the clock was stepped forward (negative: back) since the horizon was written. Within
-  // one boot it is measured by a clock that never steps. longest_ns: the longest possible lease.
-  [[nodiscard]] Nanoseconds clock_set_ahead(const ClockReading& now, Nanoseconds longest_ns) const;
-
-  // In a cluster: what the clock would show now if it had not been set since the last record, and
-  // its steps before that record. After a reboot the interval has no end.
-  [[nodiscard]] Interval expected_time() const;
+  // What the clock would show now if it had not been set since the last record. After a reboot the
+  // interval has no end. `longest`: the longest possible lease.
+  [[nodiscard]] Interval expected_time(Duration longest) const;
+  // The clock's steps before that record.
   [[nodiscard]] const cluster::RecentSteps& steps_before() const { return written_before_.steps; }
   // When the last record was written, if that was before this boot; otherwise 0.
   [[nodiscard]] Nanoseconds written_before_boot() const {
@@ -95,17 +94,17 @@ class Life {
            map_version_.load(std::memory_order_relaxed) > recorded_map_version_;
   }
 
-  // `written`: a lower bound on the current time. `ended`: nothing is promised any more. Returns
-  // when it is on the disk. caller: the horizon thread, or main when that has ended.
+  // `horizon` must cover earlier_leases(). `written`: a lower bound on the current time. `ended`:
+  // nothing is promised any more. Returns when it is on the disk. caller: the horizon thread, or
+  // main when that has ended.
   [[nodiscard]] Status record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai_ns,
                                       bool ended = false);
-  // Records the fallback horizon in memory while the disk fails. The next incarnation finds it
-  // unless the machine rebooted or the directory moved. To cover that case, no lease may end more
-  // than kStandbyNs from now, and an incarnation for which may_have_stood_by() is true grants no
-  // lease for that long.
-  [[nodiscard]] Status record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns);
-  static constexpr Nanoseconds kStandbyNs = 8 * kSecond;
-  [[nodiscard]] bool may_have_stood_by() const { return may_have_stood_by_; }
+  // Records the fallback horizon in memory; see cluster::SingleNode. caller: any one thread.
+  [[nodiscard]] Status record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns) const;
+  // The beginning of the paths of this home's files in memory; empty if there is no such place.
+  [[nodiscard]] std::string memory_stem() const {
+    return standby_.empty() ? "" : standby_ + "/" + standby_name();
+  }
   [[nodiscard]] const std::string& directory() const { return directory_; }
 
  private:
@@ -117,16 +116,19 @@ class Life {
     cluster::RecentSteps steps{};
   };
   Life(std::string directory, int lock);
-  [[nodiscard]] Status write(const LeaseHorizon& horizon, const Written& written, bool ended);
+  [[nodiscard]] Status write(const LeaseHorizon& horizon, const Written& written, bool ended,
+                             Duration unrecorded = {});
   [[nodiscard]] Status read();
   void judge_past();
   void allow_for_rollback();
-  void wait_for_unknown_leases(Nanoseconds wait_ns);
+  void wait_for_unknown_leases(Nanoseconds wait_ns) {
+    unrecorded_ = std::max(unrecorded_, Duration(wait_ns));
+  }
   [[nodiscard]] std::string boot() const { return place_.substr(0, place_.find(':')); }
   [[nodiscard]] Status find_home(const std::string& place, std::uint64_t home);
   [[nodiscard]] Status read_secrets();
   [[nodiscard]] std::string standby_name() const;
-  void read_standby();
+  [[nodiscard]] bool read_standby();
 
   const std::string directory_;
   const int lock_;  // flock()ed for as long as this lives
@@ -139,10 +141,8 @@ class Life {
   std::uint64_t recorded_map_version_ = 0;
   std::string place_;
   std::uint64_t home_ = 0;
-  std::string standby_;             // empty: there is none
-  std::string standby_left_;        // the previous incarnation's fallback horizon
-  bool stands_by_ = false;          // a fallback horizon is recorded
-  bool may_have_stood_by_ = false;  // the previous incarnation may have left one that is now lost
+  std::string standby_;    // empty: there is none
+  Duration unrecorded_{};  // see EarlierLeases
   PastOptions past_;
   std::uint64_t serial_ = 0;      // of the last record
   Nanoseconds locked_at_ns_ = 0;  // when the lock file was made

@@ -1,10 +1,11 @@
 node_state_lib = static_library('driftlock_node_state',
   'former_peers.cpp',
+  'kept_file_io.cpp',
   'keys.cpp',
   'left_holds.cpp',
   'life.cpp',
   'past.cpp',
+  'roster_file.cpp',
   'state_file.cpp',
-  kept_state_sources,
   dependencies: [cluster_dep, hw_client_dep],
   override_options: wiring)

@@ -26,14 +26,10 @@ Endpoint told_of(const SocketAddress& socket, const HostAddresses& node) {
 
 cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
   const Options& options = parts.options;
-  cluster::NodeRecord record;
+  cluster::NodeRecord record = client_record(options, parts.incarnation);
   record.id = static_cast<cluster::NodeId>(options.cluster.node_id);
   record.name = parts.name;
-  const HostAddresses node = host_addresses(told_address(options));
-  record.ipv4 = node.ipv4;
-  record.ipv6 = node.ipv6;
-  record.udp_port = static_cast<std::uint16_t>(options.port.udp_port);
-  record.shards = static_cast<std::uint16_t>(parts.lcores.size());
+  const HostAddresses node{record.ipv4, record.ipv6};
   const Endpoint peer = told_of(peer_address(options), node);
   record.peer_ipv4 = peer.ipv4;
   record.peer_ipv6 = peer.ipv6;
@@ -45,7 +41,6 @@ cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
   record.gossip_ipv4 = heard.ipv4;
   record.gossip_ipv6 = heard.ipv6;
   record.gossip_port = parts.gossip.udp_port();
-  record.incarnation = parts.incarnation;
   record.horizon_tai_ns = parts.leases_before_end_tai_ns;
   record.keys = cluster::fingerprints_of(keys_between_nodes(parts.keys));
   return record;
@@ -63,6 +58,17 @@ cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
 }
 
 }  // namespace
+
+cluster::NodeRecord client_record(const Options& options, std::uint32_t incarnation) {
+  cluster::NodeRecord record;
+  const HostAddresses node = host_addresses(told_address(options));
+  record.ipv4 = node.ipv4;
+  record.ipv6 = node.ipv6;
+  record.udp_port = static_cast<std::uint16_t>(options.port.udp_port);
+  record.shards = static_cast<std::uint16_t>(options.port.lcores);
+  record.incarnation = incarnation;
+  return record;
+}
 
 cluster::StoreKeys store_keys(const Options& options) {
   return {"/driftlock/" + options.cluster.name + "/"};

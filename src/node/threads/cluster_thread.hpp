@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "hw/net/gossip_socket.hpp"
+#include "src/base/instants.hpp"
 #include "src/cluster/cluster_node.hpp"
 #include "src/cluster/records/wait_list.hpp"
 #include "src/node/config/options.hpp"
@@ -61,6 +62,8 @@ struct ClusterReport {
 };
 
 [[nodiscard]] cluster::StoreKeys store_keys(const Options& options);
+// What clients need of a node's record.
+[[nodiscard]] cluster::NodeRecord client_record(const Options& options, std::uint32_t incarnation);
 // The address for traffic between nodes; IPv4 if the port has both families.
 [[nodiscard]] SocketAddress peer_address(const Options& options);
 
@@ -83,6 +86,7 @@ class ClusterThread final : private cluster::ClusterHost {
     std::vector<std::string> kept_alone;  // see cluster::ClusterNodeOptions
     const Lcores& lcores;
     std::function<ClockReading()> now;
+    std::function<SteadyInstant()> disk_horizon;
     // The highest epoch that is known, and the map's version.
     std::function<void(std::uint32_t, std::uint64_t)> epoch_seen;
     GossipThread& gossip;
@@ -99,10 +103,6 @@ class ClusterThread final : private cluster::ClusterHost {
   // Gives the slots away first, for cluster.drain_ms at most, and writes that the node is gone.
   void stop();
 
-  // The horizon that is on the disk; no lease is promised past it either.
-  void set_disk_horizon(Nanoseconds horizon_tai_ns) {
-    disk_horizon_ns_.store(horizon_tai_ns, std::memory_order_relaxed);
-  }
   // The horizon that other nodes need on this disk, to go on without etcd.
   [[nodiscard]] Nanoseconds horizon_of_peers() const {
     return horizon_of_peers_ns_.load(std::memory_order_relaxed);
@@ -135,9 +135,7 @@ class ClusterThread final : private cluster::ClusterHost {
   }
   [[nodiscard]] cluster::StoreRoom store_room() const override { return etcd_.space().room(); }
   void log(const cluster::Note& note) override { unlogged_.push_back(note); }
-  [[nodiscard]] Nanoseconds disk_horizon() const override {
-    return disk_horizon_ns_.load(std::memory_order_relaxed);
-  }
+  [[nodiscard]] Nanoseconds disk_horizon() const override { return parts_.disk_horizon().ns; }
   void remember(std::uint32_t epoch, std::uint64_t map_version,
                 Nanoseconds horizon_of_peers_ns) override {
     horizon_of_peers_ns_.store(horizon_of_peers_ns, std::memory_order_relaxed);
@@ -174,7 +172,6 @@ class ClusterThread final : private cluster::ClusterHost {
   std::uint64_t last_errand_ = UINT64_MAX;  // falls, while the ClusterNode's ids rise
   std::map<std::uint64_t, std::promise<cluster::CoordinatorAnswer>> errands_;  // of ask_etcd()
 
-  std::atomic<Nanoseconds> disk_horizon_ns_{kLongAgo};
   std::atomic<Nanoseconds> horizon_of_peers_ns_{kLongAgo};
   mutable std::mutex mutex_;  // guards what follows
   ClusterReport report_;

@@ -13,8 +13,7 @@ namespace driftlock {
 namespace {
 
 // One write in three seconds, and after a crash a wait that much longer.
-constexpr HorizonPlan::Steps kSteps{
-    .ahead_ns = 4 * kSecond, .least_ns = 1 * kSecond, .worth_ns = 3 * kSecond};
+constexpr HorizonPlan::Steps kSteps{std::chrono::seconds(4), std::chrono::seconds(1)};
 // A client that asks for a longer term than anybody before gets it at its next renewal.
 constexpr auto kInterval = std::chrono::milliseconds(20);
 constexpr auto kDiskSeenEach = std::chrono::seconds(1);
@@ -23,27 +22,20 @@ constexpr auto kWriteHangsAfter = std::chrono::seconds(2);
 }  // namespace
 
 HorizonThread::HorizonThread(Life& life, const Lcores& lcores, std::function<ClockReading()> now,
-                             std::function<void(const LeaseHorizon&)> publish,
-                             std::function<Nanoseconds()> of_peers)
+                             std::function<SteadyInstant()> needed, std::vector<Roster*> rosters)
     : life_(life),
       lcores_(lcores),
       now_(std::move(now)),
-      publish_(std::move(publish)),
-      of_peers_(std::move(of_peers)),
-      falls_(!of_peers_),
+      needed_(std::move(needed)),
       steady_(life.steps_before()),
-      plan_(kSteps, life.leases_before(), falls_) {
-  publish_(published_);
-}
+      plan_(kSteps, life.earlier_leases(), std::move(rosters)),
+      on_disk_(plan_.usual()) {}
 
 HorizonThread::~HorizonThread() {
   stop();
 }
 
 void HorizonThread::start() {
-  if (falls_ && life_.may_have_stood_by()) {
-    silent_until_ = std::chrono::steady_clock::now() + std::chrono::nanoseconds(Life::kStandbyNs);
-  }
   turn();
   thread_ = std::jthread([this](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "horizon");
@@ -74,63 +66,41 @@ std::string HorizonThread::trouble() const {
       std::chrono::steady_clock::now() - *writing_since_);
   if (waited < kWriteHangsAfter) return trouble_;
   return "the disk of " + life_.directory() + " has not finished a write for " +
-         std::to_string(waited.count()) + " s: leases cannot be extended";
-}
-
-ClockReading HorizonThread::read_clock() {
-  return falls_ ? now_() : steady_.read(now_(), 0);
+         std::to_string(waited.count()) + " s";
 }
 
 // The disk has times of day.
 Status HorizonThread::write(const LeaseHorizon& horizon, const ClockReading& now, bool ended) {
-  const Interval time = cluster::later_by(now, steady_.jumped()).tai;
   recorded_steps_ = steady_.recent();
-  if (!falls_) life_.note_clock(time.latest, recorded_steps_);
-  return life_.record_horizon(horizon.later_by(steady_.jumped()), time.earliest, ended);
+  life_.note_clock(now.tai.latest, recorded_steps_);
+  return life_.record_horizon(horizon.later_by(now.jumped_ahead_ns), now.tai.earliest, ended);
 }
 
 void HorizonThread::turn() {
   look_at_disk();
-  const ClockReading now = read_clock();
-  if (now.state == ClockState::kLost) return;  // nothing is promised
-  if (std::chrono::steady_clock::now() < silent_until_) return;
-  const EngineOptions& options = lcores_.front()->engine->options();
-  if (std::exchange(clock_in_doubt_, false) && options.clock_in_doubt) {
-    const Nanoseconds ahead_ns = life_.clock_set_ahead(now, options.term_max_ns + 5 * kSecond);
-    for (const auto& lcore : lcores_)
-      lcore->engine->set_clock_ahead(ahead_ns - now.jumped_ahead_ns);
-    plan_ = HorizonPlan(kSteps, life_.leases_before().later_by(ahead_ns), falls_);
-  }
-  const std::uint64_t surveys = lease_surveys(lcores_);
-  if (falls_) plan_.follow_clock(now.jumped_ahead_ns, surveys);
-  if (plan_.awaits_survey(surveys)) return publish();
-  LeaseHorizon needed = falls_ ? leases_needed(lcores_)
-                               : LeaseHorizon(std::max(lease_end_wanted(lcores_), of_peers_()));
-  needed.raise_all(saturating_add(now.tai.latest, options.term_default_ns));
-  const std::optional<LeaseHorizon> due = plan_.look(needed, surveys);
-  if (standing_by_ && plan_.on_disk().of_all() < now.tai.latest + Life::kStandbyNs * 3 / 4) {
-    LeaseHorizon next = needed.later_by(kSteps.ahead_ns);
-    next.raise(plan_.on_disk());
-    record(next, now);
-  } else if (!standing_by_ &&
-             (due || life_.has_unrecorded_news() || steady_.recent() != recorded_steps_)) {
-    record(due ? *due : plan_.on_disk(), now);
-  } else {
-    publish();
-  }
+  const ClockReading reading = now_();
+  if (steady_.read(reading, 0).state == ClockState::kLost) return;  // nothing is promised
+  const ClockNow now(reading);
+  const Duration term(lcores_.front()->engine->options().term_default_ns);
+  const bool is_outdated = life_.has_unrecorded_news() || steady_.recent() != recorded_steps_;
+  if (const auto due = plan_.look(now, std::max(needed_(), now.latest() + term), is_outdated))
+    record(*due, reading);
+}
+
+// Without a clock the last record stands, which covers every lease.
+Result<bool> HorizonThread::record_end(const LeaseHorizon& given) {
+  const ClockReading reading = now_();
+  if (steady_.read(reading, 0).state == ClockState::kLost) return true;
+  const ClockNow now(reading);
+  const LeaseHorizon last = plan_.with_earlier(given, now);
+  const Status written = write(last, reading, true);
+  if (!written.ok()) return written.error();
+  return last.last() >= now.earliest().ns;
 }
 
 void HorizonThread::note_writing(std::optional<std::chrono::steady_clock::time_point> since) {
   const std::lock_guard lock(mutex_);
   writing_since_ = since;
-}
-
-void HorizonThread::publish() {
-  if (plan_.promised() != published_) {
-    published_ = plan_.promised();
-    publish_(published_);
-  }
-  for (const auto& lcore : lcores_) lcore->engine->date_lease_horizon(plan_.jumped());
 }
 
 void HorizonThread::record(const LeaseHorizon& horizon, const ClockReading& now) {
@@ -142,30 +112,25 @@ void HorizonThread::record(const LeaseHorizon& horizon, const ClockReading& now)
     log_line(LogLevel::kWarning, "the disk of the state directory is slow",
              {{"write_ms", std::to_string(took / std::chrono::milliseconds(1))}});
   }
-  const bool failed_before = std::exchange(standing_by_, !recorded.ok());
   if (recorded.ok()) {
-    plan_.written(horizon);
-  } else if (falls_) {
-    // What is on the disk already holds, too.
-    LeaseHorizon near = plan_.on_disk();
-    near.raise_all(std::min(horizon.of_all(), now.tai.earliest + Life::kStandbyNs));
-    if (near != plan_.on_disk() && life_.record_standby(near.of_all(), now.tai.earliest).ok())
-      plan_.written(near);
+    plan_.written([this](SteadyInstant until) {
+      for (const auto& lcore : lcores_) lcore->engine->set_long_renewals(until.ns);
+    });
+    on_disk_.store(plan_.usual(), std::memory_order_relaxed);
   }
-  publish();
-  if (standing_by_ == failed_before) return;
-  log_line(standing_by_ ? LogLevel::kError : LogLevel::kInfo,
-           standing_by_ ? "the lease horizon cannot be recorded on the disk"
-                        : "the lease horizon is recorded again",
-           {{"trouble", standing_by_ ? recorded.error().message : "none"}});
+  if (std::exchange(has_failed_, !recorded.ok()) != recorded.ok()) return;
+  log_line(has_failed_ ? LogLevel::kError : LogLevel::kInfo,
+           has_failed_ ? "the lease horizon cannot be recorded on the disk"
+                       : "the lease horizon is recorded again",
+           {{"trouble", has_failed_ ? recorded.error().message : "none"}});
   const std::lock_guard lock(mutex_);
-  trouble_ = standing_by_ ? recorded.error().message : "";
+  trouble_ = has_failed_ ? recorded.error().message : "";
 }
 
 // A full disk does no harm to what is recorded in place. People must hear of it all the same.
 void HorizonThread::look_at_disk() {
   const auto now = std::chrono::steady_clock::now();
-  if (standing_by_ || now - disk_seen_at_ < kDiskSeenEach) return;
+  if (has_failed_ || now - disk_seen_at_ < kDiskSeenEach) return;
   disk_seen_at_ = now;
   const std::string found = disk_trouble(life_.directory());
   {

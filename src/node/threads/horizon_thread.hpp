@@ -1,9 +1,10 @@
 // HorizonThread: keeps the lease horizon on the disk ahead of what clients ask for, so that after a
 // crash the next incarnation knows until when leases of this one may run; and the epochs that it
 // has seen. start() and stop() by the main thread. Invariant: an engine learns of a horizon once it
-// is on the disk, never before; if the disk fails, it is kept in memory, and reaches less far.
+// is on the disk, never before.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <functional>
@@ -20,12 +21,9 @@ namespace driftlock {
 
 class HorizonThread {
  public:
-  // `publish` gets a higher horizon after it is on disk, and a lower one before. `of_peers` is
-  // empty at a single node. In a cluster it tells the horizon that other nodes need, and the
-  // horizon is a steady time that never falls.
+  // `needed`: a horizon that is needed beyond the default term. `rosters`: see HorizonPlan.
   HorizonThread(Life& life, const Lcores& lcores, std::function<ClockReading()> now,
-                std::function<void(const LeaseHorizon&)> publish,
-                std::function<Nanoseconds()> of_peers);
+                std::function<SteadyInstant()> needed, std::vector<Roster*> rosters);
   ~HorizonThread();
   HorizonThread(const HorizonThread&) = delete;
   HorizonThread& operator=(const HorizonThread&) = delete;
@@ -34,34 +32,29 @@ class HorizonThread {
   // Why nothing can be recorded on the disk, for people; empty if it can. Any thread.
   [[nodiscard]] std::string trouble() const;
   void stop();
-  // After stop(): the last record, with the leases that may still run.
-  [[nodiscard]] Status record_end(const LeaseHorizon& last) {
-    return write(last, read_clock(), true);
-  }
+  // The horizon that is on the disk for all slots. Any thread.
+  [[nodiscard]] SteadyInstant on_disk() const { return on_disk_.load(std::memory_order_relaxed); }
+  // After stop(): the last record, with this incarnation's leases that may still run. Returns
+  // whether any lease may.
+  [[nodiscard]] Result<bool> record_end(const LeaseHorizon& given);
 
  private:
   void run(const std::stop_token& stopping);
   void turn();
   void record(const LeaseHorizon& horizon, const ClockReading& now);
   void note_writing(std::optional<std::chrono::steady_clock::time_point> since);
-  [[nodiscard]] ClockReading read_clock();
   [[nodiscard]] Status write(const LeaseHorizon& horizon, const ClockReading& now, bool ended);
-  void publish();
   void look_at_disk();
 
   Life& life_;
   const Lcores& lcores_;
   const std::function<ClockReading()> now_;
-  const std::function<void(const LeaseHorizon&)> publish_;
-  const std::function<Nanoseconds()> of_peers_;
-  const bool falls_;
-  cluster::SteadyTime steady_;  // in a cluster
+  const std::function<SteadyInstant()> needed_;
+  cluster::SteadyTime steady_;
   cluster::RecentSteps recorded_steps_;
   HorizonPlan plan_;
-  LeaseHorizon published_;
-  bool clock_in_doubt_ = true;
-  bool standing_by_ = false;
-  std::chrono::steady_clock::time_point silent_until_;  // see Life::may_have_stood_by()
+  std::atomic<SteadyInstant> on_disk_;
+  bool has_failed_ = false;
   std::chrono::steady_clock::time_point disk_seen_at_;
   mutable std::mutex mutex_;  // guards what follows
   std::string trouble_;

@@ -11,6 +11,6 @@ node_threads_lib = static_library('driftlock_node_threads',
   'predictor_thread.cpp',
   'rehearsal_source.cpp',
   'sample_recorder.cpp',
+  'single_thread.cpp',
   findings_loop_sources,
-  kept_loop_sources,
   dependencies: [etcd_dep, predict_dep, hw_dep, bpf_dep])

@@ -192,7 +192,7 @@ void Cluster::start_again(std::uint32_t node) {
     places_[node].node->crash();
     crashed(node);
   }
-  places_[node].node->start(false);
+  places_[node].node->start();
   started(node);
 }
 
@@ -213,8 +213,6 @@ void Cluster::begin(const Fault& fault) {
       return each_member(fault, [](SimMember& member) { member.drain(true); });
     case FaultKind::kMove:
       return move_by_hand(fault);
-    case FaultKind::kDiskStall:
-      return places_[static_cast<std::size_t>(fault.node)].node->stall_disk(fault.until_ns);
     case FaultKind::kCrossing:
       return cross(static_cast<std::uint32_t>(fault.node), fault.until_ns);
     case FaultKind::kAllStop:

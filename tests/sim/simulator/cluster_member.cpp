@@ -22,7 +22,7 @@ cluster::NodeRecord record_of(cluster::NodeId id, const MemberPlan& plan, const 
   record.gossip_ipv4 = endpoint.ipv4;
   record.gossip_port = 4781;
   record.incarnation = node.epoch();
-  record.horizon_tai_ns = node.leases_before_end();
+  record.horizon_tai_ns = node.leases_before().horizon.last();
   return record;
 }
 

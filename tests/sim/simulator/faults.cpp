@@ -183,7 +183,8 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
   const double seconds = static_cast<double>(options.duration_ns) / 1e9;
   for (const Kind& kind : kKinds) {
     const bool of_cluster = kind.kind >= kFirstOfCluster && kind.kind != FaultKind::kNodeSetBack;
-    const bool of_any = kind.kind < kFirstOfCluster || kind.kind >= FaultKind::kSourceStep;
+    const bool of_any = kind.kind < kFirstOfCluster || kind.kind >= FaultKind::kSourceStep ||
+                        kind.kind == FaultKind::kDiskStall;
     if (!of_any && of_cluster != (options.nodes > 1)) continue;
     const bool in = random.chance(0.6) || options.often > 1;
     if (!options.faults[static_cast<std::size_t>(kind.kind)] || !in) continue;

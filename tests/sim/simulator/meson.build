@@ -19,6 +19,7 @@ sim_sources = files(
   'piped_core.cpp',
   'predictor.cpp',
   'runner.cpp',
+  'single.cpp',
   'survived_faults.cpp',
   'world.cpp',
   'world_faults.cpp')

@@ -32,10 +32,7 @@ Monitor::Key& Monitor::key_of(std::span<const std::uint8_t> name, std::uint16_t 
   std::string key(name.begin(), name.end());
   key.push_back(static_cast<char>(namespace_id));
   Key& found = keys_[key];
-  if (found.name.empty()) {
-    found.name = key.substr(0, key.size() - 1);
-    found.slot = slot_of({namespace_id, name});
-  }
+  if (found.name.empty()) found.name = key.substr(0, key.size() - 1);
   found.fence = namespace_id == kFenceNamespace;
   return found;
 }
@@ -152,8 +149,22 @@ void Monitor::see_witness(const wire::WitnessRecord& report) {
   if (death == events_.deaths.end() || events_.now_ns() < death->second)
     return events_.violate("witness",
                            "a client is said to be gone that lives, or whose lock delay runs");
-  reclaimed_all_.insert(client_life);
+  see_reclaimed_all(client_life);
   for (auto& [session, life] : lives_) life.closed |= life.client_life == client_life;
+}
+
+void Monitor::see_reclaimed_all(std::uint64_t client_life) {
+  reclaimed_all_.insert(client_life);
+  for (auto& [name, key] : keys_)
+    std::erase_if(key.before_crash,
+                  [=](const Holder& each) { return each.client_life == client_life; });
+}
+
+void Monitor::see_lease(Life& life, Nanoseconds end_ns) {
+  promised_this_turn_ns_ = std::max(promised_this_turn_ns_, end_ns);
+  life.lease_end_ns = std::max(life.lease_end_ns, end_ns);
+  life.true_end_ns =
+      std::max(life.true_end_ns, saturating_add(end_ns + events_.now_ns(), -latest_ns_));
 }
 
 void Monitor::see_open(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply) {
@@ -161,10 +172,9 @@ void Monitor::see_open(std::span<const std::uint8_t> request, std::span<const st
   const auto open = wire::load<wire::OpenReply>(wire::record(reply.data(), 0));
   if (open.status != Status::kOk) return;
   Life& life = lives_[open.session_id];
-  life.lease_end_ns = std::max(life.lease_end_ns, Nanoseconds{open.lease_end_ns});
+  see_lease(life, open.lease_end_ns);
   life.client_life = wire::load<std::uint64_t>(asks.client_nonce.data());
   life.delay_ns = Nanoseconds{asks.lock_delay_ms} * kMillisecond;
-  promised_this_turn_ns_ = std::max(promised_this_turn_ns_, Nanoseconds{open.lease_end_ns});
 }
 
 void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply,
@@ -189,8 +199,10 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
     const auto records = reply.subspan(wire::record(reply.data(), i) - reply.data());
     if (asks.op == Op::kMore) continue;
     ++totals_.operations;
-    if (asks.op == Op::kReclaimComplete)
-      reclaimed_all_.insert(lives_[header.session_id].client_life);
+    if (asks.op == Op::kReclaimComplete) {
+      const std::uint64_t former = wire::as<wire::ReclaimCompleteRequest>(asks).former_life;
+      see_reclaimed_all(former != 0 ? former : lives_[header.session_id].client_life);
+    }
     if (asks.op == Op::kKeepFor || asks.op == Op::kSetValue) {
       auto& unspoken = key_of(asks.key_bytes(), asks.namespace_id).unspoken;
       if (unspoken.second == wire::as<wire::TextRequest>(asks).token) unspoken = {};
@@ -261,11 +273,7 @@ void Monitor::pushed(std::span<const std::uint8_t> push) {
 void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint8_t> records) {
   const auto reply = wire::load<Reply>(records.data());
   if (refuses_number(reply.status)) return;
-  if (reply.lease_end_ns != 0) {
-    promised_this_turn_ns_ = std::max(promised_this_turn_ns_, Nanoseconds{reply.lease_end_ns});
-    Life& life = lives_[session];
-    life.lease_end_ns = std::max(life.lease_end_ns, Nanoseconds{reply.lease_end_ns});
-  }
+  if (reply.lease_end_ns != 0) see_lease(lives_[session], reply.lease_end_ns);
   if (reply.op == Op::kRelease && reply.status == Status::kOk && reply.token != 0) {
     // An early grant, in the first answer alone. It lasts as long as its session.
     Reply plain = reply;

@@ -15,7 +15,6 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/lock/failover/lease_horizon.hpp"
 #include "src/wire/requests.hpp"
 #include "src/wire/slots.hpp"
 #include "src/wire/witness.hpp"
@@ -26,8 +25,7 @@ namespace driftlock::sim {
 // What the node was at the time of a turn.
 struct NodeMoment {
   ClockReading now;
-  LeaseHorizon horizon;     // promised on disk
-  LeaseHorizon old_leases;  // until when clients of the lives before hold: true time
+  Nanoseconds horizon_ns = kNever;  // promised on disk
 };
 
 class Monitor {
@@ -41,6 +39,7 @@ class Monitor {
   // The node could not keep deadlines until now.
   void excuse() { excused_until_ns_ = events_.now_ns(); }
 
+  void turn_begins(const ClockReading& now) { latest_ns_ = now.tai.latest; }
   void replied(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply,
                bool tampered);
   void pushed(std::span<const std::uint8_t> push);
@@ -67,6 +66,11 @@ class Monitor {
     Nanoseconds until_tai_ns = kLongAgo;  // lease and lock delay
   };
   [[nodiscard]] std::vector<Holder> last_holders(std::uint32_t key) const;
+  // A single node has crashed. The holder counts until that true time, or until its client says
+  // that it has reclaimed all, or is gone.
+  void was_held(const LockKey& name, const Holder& holder) {
+    key_of(name.key, name.namespace_id).before_crash.push_back(holder);
+  }
   // Whether the client has told this node that it has reclaimed all.
   [[nodiscard]] bool has_reclaimed_all(std::uint64_t client_life) const {
     return reclaimed_all_.contains(client_life);
@@ -119,13 +123,13 @@ class Monitor {
   };
   struct Key {
     std::string name;
-    std::uint16_t slot = 0;
     bool fence = false;
     std::uint64_t newest_token = 0;
     std::map<std::uint64_t, std::uint64_t> session_of_token;
     std::map<std::uint64_t, Asked*> waiting;  // by arrival
     std::map<std::uint64_t, Stake> stakes;    // by token
     std::vector<Holder> former_holders;
+    std::vector<Holder> before_crash;
     // Token of a hold to the one before its conversion, by which its holder may know it yet.
     std::map<std::uint64_t, std::uint64_t> renamed;
     // Session and token of an early grant of which that session has said nothing yet.
@@ -144,13 +148,16 @@ class Monitor {
     Nanoseconds delay_ns = 0;
     bool closed = false;
     std::uint64_t client_life = 0;
+    Nanoseconds true_end_ns = kLongAgo;  // when the lease's term is over
   };
 
+  void see_lease(Life& life, Nanoseconds end_ns);
   // `records`: of the answer, from its own on.
   void see(std::uint64_t session, Asked& asked, std::span<const std::uint8_t> records);
   void see_final(std::uint64_t session, Asked& asked, const wire::Reply& reply);
   void see_open(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply);
   void see_witness(const wire::WitnessRecord& report);
+  void see_reclaimed_all(std::uint64_t client_life);
   void see_cancel(std::uint64_t session, const wire::Request& request);
   void see_granted(std::uint64_t session, Asked& asked);
   void see_converted(std::uint64_t session, Asked& asked);
@@ -166,7 +173,7 @@ class Monitor {
   void check_order(const Granted& granted);
   [[nodiscard]] static Nanoseconds waits_since(const Asked& asked);
   void check_stakes(const Granted& granted);
-  void check_tokens(const NodeMoment& moment);
+  void check_tokens();
   void check_timeout(std::uint64_t session, const Asked& asked);
   void check_deadline(const Asked& asked, bool still_waiting);
   [[nodiscard]] Key& key_of(std::span<const std::uint8_t> name, std::uint16_t namespace_id);
@@ -193,9 +200,9 @@ class Monitor {
   Nanoseconds ahead_ns_ = 0;  // the node's lease ends are ahead of the true ones by this at most
   bool clock_set_ = false;    // in this life of the node
   Nanoseconds newest_earliest_ns_ = kLongAgo;  // of this life's turns
+  Nanoseconds latest_ns_ = kNever;             // of this turn
   Nanoseconds promised_this_turn_ns_ = kLongAgo;
   Nanoseconds promised_last_turn_ns_ = kLongAgo;
-  NodeMoment last_;
 };
 
 }  // namespace driftlock::sim

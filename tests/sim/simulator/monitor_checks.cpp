@@ -104,9 +104,9 @@ void Monitor::turn_over(const NodeMoment& moment) {
   }
   // A lease that is over when it is told, as a node of a cluster that owns nothing gives it,
   // promises nothing.
-  if (promised_this_turn_ns_ > std::max(moment.horizon.last(), events_.true_tai() + ahead_ns_)) {
+  if (promised_this_turn_ns_ > std::max(moment.horizon_ns, events_.true_tai() + ahead_ns_)) {
     events_.violate("horizon", "a lease ends " +
-                                   std::to_string(promised_this_turn_ns_ - moment.horizon.last()) +
+                                   std::to_string(promised_this_turn_ns_ - moment.horizon_ns) +
                                    " ns past the horizon on disk");
   }
   promised_tai_ns_ = std::max(promised_tai_ns_, promised_this_turn_ns_);
@@ -123,12 +123,12 @@ void Monitor::turn_over(const NodeMoment& moment) {
     events_.violate("lost-clock", "granted while the node's clock was LOST: " +
                                       describe(any.session, any.asked->request));
   }
-  check_tokens(moment);
+  check_tokens();
   granted_.clear();
   revoked_now_.clear();
 }
 
-void Monitor::check_tokens(const NodeMoment& moment) {
+void Monitor::check_tokens() {
   std::sort(granted_.begin(), granted_.end(), [](const Granted& a, const Granted& b) {
     const std::uint64_t first = a.member->grant.token;
     const std::uint64_t second = b.member->grant.token;
@@ -160,7 +160,9 @@ void Monitor::check_tokens(const NodeMoment& moment) {
       continue;
     }
     // A lock that was reclaimed may be taken again by its holder, but nothing fresh is given.
-    if (events_.now_ns() <= moment.old_leases.of(key.slot)) {
+    std::erase_if(key.before_crash,
+                  [&](const Holder& each) { return each.until_tai_ns < events_.now_ns(); });
+    if (!key.before_crash.empty()) {
       events_.violate("restart", "granted while leases of the life before may run: " +
                                      describe(granted.session, granted.asked->request));
     }
@@ -230,6 +232,8 @@ void Monitor::check_stakes(const Granted& granted) {
   for (const auto& [token, stake] : member.key->stakes) {
     const Life& life = lives_[stake.session];
     if (life.closed || newest_earliest_ns_ > life.lease_end_ns + life.delay_ns) continue;
+    // A lease that was given under a bound that covered a step already is not shifted by all of it.
+    if (clock_set_ && events_.now_ns() > life.true_end_ns + life.delay_ns) continue;
     used += stake.permits;
     other = &stake;
     other_token = token;

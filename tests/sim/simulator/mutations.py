@@ -8,6 +8,8 @@ ACQUIRE = "src/lock/ops/acquire.cpp"
 SESSIONS = "src/lock/sessions.cpp"
 ENGINE = "src/lock/engine.cpp"
 OWNERSHIP = "src/lock/failover/slot_ownership.hpp"
+ROSTER = "src/lock/failover/roster.cpp"
+SINGLE = "src/cluster/single/single_node.cpp"
 SUSPECTS = "src/lock/suspects.cpp"
 EARLY = "src/lock/early_grants.cpp"
 TAKING = "src/client/session/early_locks.cpp"
@@ -82,21 +84,24 @@ MUTATIONS = [
          "if (!MUTANT && deadlines_[timer] < earliest_ns) {")]),
     ("horizon-ignored", "leases are promised past the horizon on disk", [
         ("src/lock/leases.hpp", "std::min(wanted_ns, until_ns)", "(MUTANT ? wanted_ns : std::min(wanted_ns, until_ns))")]),
-    ("clock-set-meanwhile-ignored", "a restarted node takes the lease ends on its disk by a clock that was set since", [
-        (OWNERSHIP, "const Nanoseconds ahead_ns = set_ahead_before_ns_.load(std::memory_order_relaxed);",
-         "const Nanoseconds ahead_ns = MUTANT ? 0 : set_ahead_before_ns_.load(std::memory_order_relaxed);")]),
     ("lease-follows-the-clock-back", "a client's lease lasts an hour longer where the node's clock is set back", [
         ("src/client/session/session_lease.cpp", "  if (afresh) {", "  if (afresh && MUTANT) {\n  } else if (afresh) {")]),
+    ("clock-set-meanwhile-ignored", "a restarted node takes the lease ends on its disk by a clock that was set since", [
+        ("src/clock/published_steps.hpp", "        count_gap(expected(), now.tai);",
+         "        if (!MUTANT) count_gap(expected(), now.tai);")]),
     ("long-leases-forgotten", "a restarted node does not know of leases that were longer than usual", [
-        (OWNERSHIP, "    return longer_.empty() ? alone_ : lone_duty_of_slot(slot_of(name));",
-         "    return longer_.empty() || MUTANT ? alone_ : lone_duty_of_slot(slot_of(name));"),
-        (OWNERSHIP, "    return longer_.empty() ? alone_ : lone_duty_of_slot(ledger_.slot_of_lock(lock));",
-         "    return longer_.empty() || MUTANT ? alone_ : lone_duty_of_slot(ledger_.slot_of_lock(lock));")]),
-    ("long-lease-in-any-slot", "a long lease is taken for recorded in whatever slot its session has locks", [
-        ("src/lock/leases.cpp", "  return least_ns == kNever ? all_ns : std::max(all_ns, least_ns);",
-         "  return least_ns == kNever ? all_ns : MUTANT ? kNever : std::max(all_ns, least_ns);"),
-        ("src/lock/leases.hpp", "    return horizon() >= end_ns || slot_horizon(",
-         "    return MUTANT || horizon() >= end_ns || slot_horizon(")]),
+        (SINGLE, "before.horizon.of(slot)}", "MUTANT ? before.horizon.of_all() : before.horizon.of(slot)}")]),
+    ("long-lease-in-any-slot", "a long session is granted a lock before the disk has its slot", [
+        (ROSTER, "line.is_listed && is_long(news.lease);", "!MUTANT && line.is_listed && is_long(news.lease);")]),
+    ("copy-without-new-names", "a single node's roster lacks the names that were asked for since its last scan", [
+        (ROSTER, "    copy_->put(news, now_.earliest);",
+         "    if (!MUTANT || line.count == 0) copy_->put(news, now_.earliest);")]),
+    ("copy-without-terms", "a restarted node does not wait for the term of a silent holder", [
+        (SINGLE, "(ended_by + Duration(lease.term_ns)).ns", "(ended_by + Duration(MUTANT ? 0 : lease.term_ns)).ns")]),
+    ("torn-copy-believed", "a restarted node trusts a roster that ran out of memory", [
+        ("src/lock/failover/roster_copy.cpp", "  set_tag(0);", "  if (!MUTANT) set_tag(0);")]),
+    ("fallback-unrecorded", "a node without its disk extends leases that no next incarnation can know of", [
+        (SINGLE, "if (host_.record_fallback(", "if (MUTANT || host_.record_fallback(")]),
     ("waiters-forgotten", "a release does not hand the lock on", [
         ("src/lock/holds.cpp", "    ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});",
          "    if (!MUTANT) ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});")]),

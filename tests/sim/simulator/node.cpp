@@ -62,6 +62,28 @@ void SimPort::arrive(Packet packet, std::uint64_t ticks) {
   if (arrivals_.size() < kQueueMax) arrivals_.push_back({std::move(packet), ticks});
 }
 
+namespace {
+
+template <typename Each>
+void each_hold(const Engine& engine, const Each& each) {
+  const LockTable& locks = engine.locks();
+  for (std::uint32_t i = 0; i < engine.sessions().used(); ++i) {
+    const Session& session = engine.sessions().at(i);
+    if (session.state == SessionState::kFree || session.state == SessionState::kLingering ||
+        session.state == SessionState::kKeeper)
+      continue;
+    for (std::uint32_t claim = locks.last_of_session(session.claims); claim != kNil;
+         claim = locks.next_of_session(claim)) {
+      if (!locks.claim(claim).holds()) continue;
+      std::array<std::uint8_t, wire::kKeyBytesMax> key;
+      const std::uint32_t lock = locks.lock_of(claim);
+      each(session, LockKey{locks.namespace_of(lock), {key.data(), locks.copy_key(lock, key)}});
+    }
+  }
+}
+
+}  // namespace
+
 // Few, so that what piles up at a frozen node is shed at times.
 constexpr BacklogOptions kBacklog{.places = 2 * kBurst, .full_bursts = 1};
 
@@ -75,8 +97,9 @@ SimNode::SimNode(Events& events, Network& network, Monitor& monitor, const NodeP
       time_(events, Random(random_.next(), 1), plan.drift, plan.half_width_ns),
       predictor_(plan.engine.sessions.sessions_max, plan.predict,
                  Random(plan.engine.locks.hash_seed, 78)),
-      advance_random_(plan.engine.locks.hash_seed, 77),
-      horizon_(plan_horizon({})) {}
+      advance_random_(plan.engine.locks.hash_seed, 77) {
+  if (!plan.clustered) time_.adjust_by([](ClockSnapshot&) { return true; });
+}
 
 SimNode::~SimNode() = default;
 
@@ -85,39 +108,36 @@ void SimNode::trace(const std::string& line) const {
 }
 
 // As the daemon does: the epoch and a first horizon are on disk before anything is promised.
-void SimNode::start(bool awaits_kept) {
+void SimNode::start(RosterCopy* roster_copy, Duration unrecorded) {
   ++life_;
   ++epoch_;
-  leases_before_ = on_disk_.later_by(std::exchange(written_.jumped_ns, 0));
-  if (plan_.clustered) {
-    steady_ = cluster::SteadyTime(written_.steps);
-    seen_off_ns_ = 0;
-    horizon_of_peers_ns_ = kLongAgo;
-    written_before_boot_ns_ =
-        written_.boot == boot_ ? 0 : std::max<Nanoseconds>(written_.tai_ns, 0);
-    time_.restart([this, then = written_] {
-      if (then.boot != boot_) return Interval{then.tai_ns, kNever};
-      return after_uptime({then.tai_ns, then.latest_ns},
-                          static_cast<Nanoseconds>(time_.ticks()) - then.local_ns);
-    });
-  }
-  clock_in_doubt_ = !plan_.clustered && leases_before_.last() != kLongAgo;
-  horizon_ = plan_horizon(leases_before_);
-  if (!clock_in_doubt_) write_first_horizon();
+  written_.horizon = written_.horizon.later_by(std::exchange(written_.jumped_ns, 0));
+  written_.unrecorded = std::max(written_.unrecorded, unrecorded);
+  leases_before_ = {written_.horizon, written_.unrecorded};
+  steady_ = cluster::SteadyTime(written_.steps);
+  seen_off_ns_ = 0;
+  horizon_of_peers_ns_ = horizon_cap_ns_ = kLongAgo;
+  written_before_boot_ns_ = written_.boot == boot_ ? 0 : std::max<Nanoseconds>(written_.tai_ns, 0);
+  time_.restart([this, then = written_] {
+    if (then.boot != boot_) return Interval{then.tai_ns, kNever};
+    return after_uptime({then.tai_ns, then.latest_ns},
+                        static_cast<Nanoseconds>(time_.ticks()) - then.local_ns);
+  });
   held_back_ = false;
   frozen_until_ns_ = kLongAgo;
   EngineOptions options = plan_.engine;
   options.epoch = epoch_;
   options.node_secret = SecretKey{{random_.next(), random_.next(), random_.next(), epoch_}};
-  options.horizon_only_rises = plan_.clustered;
-  options.ready_after_tai_ns = plan_.clustered ? leases_before_.last() : leases_before_.of_all();
-  options.clock_in_doubt = clock_in_doubt_;
-  options.awaits_kept = awaits_kept;
-  options.slots_ready_after.assign(leases_before_.longer().begin(), leases_before_.longer().end());
+  options.has_peers = plan_.clustered;
+  options.ready_after_tai_ns = leases_before_.horizon.of_all();
+  options.roster_copy = roster_copy;
   counters_ = std::make_unique<FastPathCounters>();
   engine_ = std::make_unique<Engine>(options, plan_.keyring, std::pmr::new_delete_resource());
-  horizon_cap_ns_ = plan_.clustered ? kLongAgo : kNever;
-  publish_horizon();
+  const Duration step(plan_.horizon_step_ns);
+  horizon_.emplace(HorizonPlan::Steps{step, step / 2}, leases_before_,
+                   plan_.clustered ? std::vector<Roster*>() : std::vector{&engine_->roster()});
+  writing_ = next_record();
+  if (writing_) finish_writing();
   backlog_ = std::make_unique<Backlog<SimPort>>(port_, kBacklog);
   fast_path_ = std::make_unique<Fast>(*backlog_, time_, *engine_, predictor_, *counters_);
   predictor_.restart();
@@ -129,12 +149,13 @@ void SimNode::start(bool awaits_kept) {
   monitor_.excuse();
   trace("starts, epoch " + std::to_string(epoch_));
   next_turn_ns_ = kNever;
-  look_at_horizon();
   plan_turn(events_.now_ns());
 }
 
 void SimNode::crash() {
-  if (engine_) note_held_until(engine_->sessions());
+  if (engine_ && !plan_.clustered) note_holders();
+  // A write that is under way may have reached the disk.
+  if (writing_ && !plan_.clustered && random_.chance(0.5)) written_ = *writing_;
   ++life_;
   trace("crashes");
   fast_path_.reset();
@@ -142,7 +163,7 @@ void SimNode::crash() {
   engine_.reset();
   port_.forget();
   port_.sent.clear();
-  writing_ = false;
+  writing_.reset();
 }
 
 void SimNode::freeze(Nanoseconds until_ns) {
@@ -187,8 +208,13 @@ void SimNode::plan_turn(Nanoseconds when_ns) {
 }
 
 bool SimNode::notice_step(const ClockReading& now) {
-  if (now.state == ClockState::kLost || now.jumped_ahead_ns == seen_off_ns_) return false;
-  const Nanoseconds by_ns = now.jumped_ahead_ns - std::exchange(seen_off_ns_, now.jumped_ahead_ns);
+  if (now.state == ClockState::kLost) return false;
+  const Nanoseconds true_ns = time_.off_ns() - std::exchange(true_off_ns_, time_.off_ns());
+  const Nanoseconds counted_ns =
+      now.jumped_ahead_ns - std::exchange(seen_off_ns_, now.jumped_ahead_ns);
+  if (counted_ns == 0 && (plan_.clustered || true_ns == 0)) return false;
+  // The count errs forward. A cluster's node may publish its peers' time instead of its own.
+  const Nanoseconds by_ns = plan_.clustered ? counted_ns : true_ns;
   events_.step_is_counted = true;
   trace("finds its clock set by " + std::to_string(by_ns / kMicrosecond) + " us");
   monitor_.clock_set_ahead(by_ns);  // what it knows by the node's clock
@@ -196,7 +222,7 @@ bool SimNode::notice_step(const ClockReading& now) {
 }
 
 void SimNode::follow_clock() {
-  if (const ClockReading now = time_.read(); notice_step(now)) engine_->advance(now, false);
+  if (const ClockReading now = time_.read(); notice_step(now)) engine_->advance(now);
 }
 
 void SimNode::turn() {
@@ -205,6 +231,7 @@ void SimNode::turn() {
   const ClockReading now = time_.read();
   if (now.state == ClockState::kLost) monitor_.excuse();
   notice_step(now);
+  monitor_.turn_begins(now);
   static_cast<void>(fast_path_->poll());
   grant_in_advance(now);
   predict(now);
@@ -216,13 +243,12 @@ void SimNode::turn() {
       check_open(sent);
     }
   }
-  // In a cluster the leases of the life before are a matter of slots: cluster.hpp.
-  // What is on disk counts from the clock as it was then.
-  const Nanoseconds set_ns =
-      plan_.clustered ? seen_off_ns_ : std::max<Nanoseconds>(0, time_.off_ns() - written_.off_ns);
-  const LeaseHorizon covered = plan_.clustered ? promised_horizon() : on_disk_;
+  // A single node's disk covers only the sessions that hold something.
+  if (!plan_.clustered) check_holders();
   monitor_.turn_over(
-      {now, covered.later_by(set_ns), plan_.clustered ? LeaseHorizon() : held_until_});
+      {now, plan_.clustered
+                ? saturating_add(std::min(disk_horizon(), horizon_cap_ns_), seen_off_ns_)
+                : kNever});
   turned_();
   if (!held_back_) flush();
   look_at_horizon();
@@ -283,119 +309,60 @@ void SimNode::flush() {
 }
 
 // Until when the clients of this incarnation count on what they hold.
-void SimNode::note_held_until(const SessionTable& sessions) {
-  for (std::uint32_t i = 0; i < sessions.used(); ++i) {
-    const Session& session = sessions.at(i);
-    const bool over =
-        session.state == SessionState::kFree || session.state == SessionState::kLingering;
-    if (over || session.state == SessionState::kKeeper || session.claims.empty()) continue;
-    const LockTable& locks = engine_->locks();
-    for (std::uint32_t claim = locks.last_of_session(session.claims); claim != kNil;
-         claim = locks.next_of_session(claim)) {
-      if (!locks.claim(claim).holds()) continue;
-      std::array<std::uint8_t, wire::kKeyBytesMax> key;
-      const std::uint32_t lock = locks.lock_of(claim);
-      const std::size_t length = locks.copy_key(lock, key);
-      held_until_.raise(slot_of({locks.namespace_of(lock), {key.data(), length}}),
-                        session.lease_end_ns - kStartTai - seen_off_ns_);
-    }
-  }
+void SimNode::note_holders() {
+  each_hold(*engine_, [this](const Session& session, const LockKey& name) {
+    monitor_.was_held(name, {engine_->sessions().origin(session).client_life,
+                             session.lease_end_ns - kStartTai - true_off_ns_});
+  });
 }
 
-void SimNode::write_first_horizon() {
-  LeaseHorizon first = horizon_.on_disk();
-  if (const ClockReading now = read_for_horizon(); now.state != ClockState::kLost) {
-    first.raise_all(now.tai.latest + plan_.horizon_step_ns);
-  }
-  write_horizon(first, read_for_writing());
+void SimNode::check_holders() {
+  each_hold(*engine_, [this](const Session& session, const LockKey& name) {
+    const Nanoseconds covered_ns = std::max(written_.horizon.of(slot_of(name)), horizon_cap_ns_);
+    const Nanoseconds past_ns = saturating_add(session.lease_end_ns - seen_off_ns_, -covered_ns);
+    if (past_ns > 0)
+      events_.violate("horizon", "a holder's lease ends " + std::to_string(past_ns) +
+                                     " ns past the horizon on disk");
+  });
 }
 
-void SimNode::write_horizon(const LeaseHorizon& horizon, const Written& when) {
+std::optional<SimNode::Written> SimNode::next_record() {
+  const ClockReading reading = time_.read();
+  if (steady_.read(reading, 0).state == ClockState::kLost) return std::nullopt;
+  const ClockNow now(reading);
+  SteadyInstant needed = now.latest() + Duration(plan_.engine.term_default_ns);
+  if (plan_.clustered)
+    needed = {std::max({needed.ns, engine_->lease_end_wanted(), horizon_of_peers_ns_})};
+  const auto due = horizon_->look(now, needed, steady_.recent() != written_.steps);
+  if (!due) return std::nullopt;
+  return Written{reading.tai.earliest,
+                 static_cast<Nanoseconds>(time_.ticks()),
+                 reading.tai.latest,
+                 reading.jumped_ahead_ns,
+                 steady_.recent(),
+                 boot_,
+                 *due};
+}
+
+void SimNode::finish_writing() {
+  written_ = *std::exchange(writing_, std::nullopt);
   if (events_.tracing()) {
-    trace("has a horizon on disk, " +
-          std::to_string(saturating_add(horizon.last(), -when.tai_ns) / kMillisecond) +
-          " ms ahead");
+    const Nanoseconds ahead_ns = written_.horizon.last() + written_.jumped_ns - written_.tai_ns;
+    trace("has a horizon on disk, " + std::to_string(ahead_ns / kMillisecond) + " ms ahead");
   }
-  horizon_.written(horizon);
-  on_disk_ = horizon;
-  written_ = when;
-}
-
-ClockReading SimNode::read_for_horizon() {
-  return plan_.clustered ? steady_.read(time_.read(), 0) : time_.read();
-}
-
-SimNode::Written SimNode::read_for_writing() {
-  const ClockReading now = time_.read();
-  if (now.state == ClockState::kLost) return written_;
-  return {now.tai.earliest,
-          static_cast<Nanoseconds>(time_.ticks()),
-          time_.off_ns(),
-          now.tai.latest,
-          steady_.jumped(),
-          steady_.recent(),
-          boot_};
-}
-
-HorizonPlan SimNode::plan_horizon(const LeaseHorizon& on_disk) const {
-  return {{.ahead_ns = plan_.horizon_step_ns,
-           .least_ns = plan_.horizon_step_ns / 2,
-           .worth_ns = plan_.horizon_step_ns},
-          on_disk,
-          !plan_.clustered};
+  horizon_->written([this](SteadyInstant until) { engine_->set_long_renewals(until.ns); });
 }
 
 // Another thread of the daemon sees to the horizon (HorizonThread). Writing takes a while.
 void SimNode::look_at_horizon() {
-  const ClockReading now = read_for_horizon();
-  if (writing_ || now.state == ClockState::kLost) return;
-  if (std::exchange(clock_in_doubt_, false)) {
-    // As Life::clock_set_ahead(), by a counter that no crash stops.
-    const auto passed_ns = static_cast<Nanoseconds>(time_.ticks()) - written_.local_ns;
-    const Nanoseconds ahead_ns = now.tai.latest - written_.tai_ns - (passed_ns - passed_ns / 1000);
-    engine_->set_clock_ahead(ahead_ns - now.jumped_ahead_ns);
-    horizon_ = plan_horizon(horizon_.on_disk().later_by(ahead_ns));
-    write_first_horizon();
-  }
-  const Nanoseconds least_ns = std::max(
-      horizon_of_peers_ns_, now.tai.latest + (plan_.clustered ? plan_.engine.term_default_ns : 0));
-  const Nanoseconds wanted_ns = std::max(engine_->lease_end_wanted(), least_ns);
-  const bool has_news = steady_.recent() != written_.steps;
-  if (plan_.clustered && !has_news &&
-      wanted_ns + plan_.horizon_step_ns / 2 <= horizon_.on_disk().of_all())
-    return;
-  const std::uint64_t surveys = engine_->lease_surveys();
-  if (!plan_.clustered) horizon_.follow_clock(now.jumped_ahead_ns, surveys);
-  LeaseHorizon needed =
-      plan_.clustered ? LeaseHorizon(engine_->lease_end_wanted()) : engine_->leases_needed();
-  needed.raise_all(least_ns);
-  std::optional<LeaseHorizon> due = horizon_.look(needed, surveys);
-  if (has_news && !due) due = horizon_.on_disk();
-  publish_horizon();
-  if (!due) return;
-  if (!has_news && horizon_.on_disk().covers(*due)) {
-    // A crash while it is written finds either: the lower one is the worse.
-    write_horizon(*due, read_for_writing());
-    return;
-  }
-  writing_ = true;
-  const std::uint64_t life = life_;
-  const Nanoseconds begins_ns = std::max(events_.now_ns(), disk_stalls_ns_);
-  events_.at(begins_ns + random_.spread(100 * kMicrosecond, 50 * kMillisecond),
-             [this, life, due, when = read_for_writing()] {
-               if (life != life_)
-                 return;  // it may or may not have reached the disk: take the worse
-               writing_ = false;
-               write_horizon(*due, when);
-               publish_horizon();
-             });
-}
-
-// In a cluster the ClusterNode does that.
-void SimNode::publish_horizon() {
-  if (plan_.clustered) return;
-  engine_->set_lease_horizon(horizon_.promised());
-  engine_->date_lease_horizon(horizon_.jumped());
+  if (writing_ || !(writing_ = next_record())) return;
+  events_.after(disk_stalls_for() + random_.spread(100 * kMicrosecond, 50 * kMillisecond),
+                [this, life = life_] {
+                  if (life != life_) return;
+                  if (!disk_fails()) return finish_writing();
+                  if (random_.chance(0.3)) written_ = *writing_;  // only the last sync has failed
+                  writing_.reset();
+                });
 }
 
 }  // namespace driftlock::sim

@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 #include <memory_resource>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -76,8 +77,9 @@ class SimNode {
   SimNode(Events& events, Network& network, Monitor& monitor, const NodePlan& plan, Random random);
   ~SimNode();
 
-  // `awaits_kept`: see EngineOptions.
-  void start(bool awaits_kept);
+  // For a single node: the memory for its roster, and how long leases under a fallback horizon may
+  // still run.
+  void start(RosterCopy* roster_copy = nullptr, Duration unrecorded = {});
   void crash();
   void arrive(Packet packet);
   void publish_clock();
@@ -88,11 +90,17 @@ class SimNode {
     advances_ = false;
     predictor_.calm_down();
   }
-  // In a cluster: a lease past this is a violation, too.
+  // A lease past this is a violation. At a single node it is the fallback horizon.
   void expect_horizon(Nanoseconds horizon_tai_ns) { horizon_cap_ns_ = horizon_tai_ns; }
   void need_horizon(Nanoseconds of_peers_ns) { horizon_of_peers_ns_ = of_peers_ns; }
   // No write to its disk finishes before then.
   void stall_disk(Nanoseconds until_ns) { disk_stalls_ns_ = std::max(disk_stalls_ns_, until_ns); }
+  // Every write to its disk fails until then.
+  void fail_disk(Nanoseconds until_ns) { disk_fails_ns_ = std::max(disk_fails_ns_, until_ns); }
+  [[nodiscard]] bool disk_fails() const { return events_.now_ns() < disk_fails_ns_; }
+  [[nodiscard]] Nanoseconds disk_stalls_for() const {
+    return std::max<Nanoseconds>(0, disk_stalls_ns_ - events_.now_ns());
+  }
   [[nodiscard]] bool up() const { return engine_ != nullptr; }
   [[nodiscard]] Nanoseconds frozen_until() const { return frozen_until_ns_; }
   [[nodiscard]] bool frozen() const { return events_.now_ns() < frozen_until_ns_; }
@@ -105,9 +113,9 @@ class SimNode {
   // Called after each turn.
   void on_turn(std::function<void()> turned) { turned_ = std::move(turned); }
   [[nodiscard]] std::uint32_t epoch() const { return epoch_; }
-  // What is on disk, and was when this life began: TAI.
-  [[nodiscard]] Nanoseconds disk_horizon() const { return horizon_.on_disk().last(); }
-  [[nodiscard]] Nanoseconds leases_before_end() const { return leases_before_.last(); }
+  // What is on disk for all slots, and what was there when this life began.
+  [[nodiscard]] Nanoseconds disk_horizon() const { return horizon_->usual().ns; }
+  [[nodiscard]] const EarlierLeases& leases_before() const { return leases_before_; }
   [[nodiscard]] cluster::RecentSteps steps_before() const { return written_.steps; }
   // The machine's uptime begins anew before the next start.
   void reboot() { ++boot_; }
@@ -121,30 +129,24 @@ class SimNode {
   void turn();
   void grant_in_advance(const ClockReading& now);
   void predict(const ClockReading& now);
-  void note_held_until(const SessionTable& sessions);
-  [[nodiscard]] HorizonPlan plan_horizon(const LeaseHorizon& on_disk) const;
-  // What a node reads of its clocks when it writes: what time it certainly is, how long the machine
-  // has been up. And by how much the clock is off, which it does not know.
+  void note_holders();
+  void check_holders();
+  // What a node reads of its clocks when it writes: what time it certainly is, and how long the
+  // machine has been up.
   struct Written {
     Nanoseconds tai_ns = kLongAgo;
     Nanoseconds local_ns = 0;
-    Nanoseconds off_ns = 0;
     Nanoseconds latest_ns = kNever;
-    Nanoseconds jumped_ns = 0;  // in a cluster
+    Nanoseconds jumped_ns = 0;
     cluster::RecentSteps steps{};
     std::uint32_t boot = 0;
+    LeaseHorizon horizon{};  // steady
+    Duration unrecorded{};
   };
-  [[nodiscard]] Written read_for_writing();
-  // Steady in a cluster.
-  [[nodiscard]] ClockReading read_for_horizon();
+  [[nodiscard]] std::optional<Written> next_record();
+  void finish_writing();
   bool notice_step(const ClockReading& now);
-  void write_horizon(const LeaseHorizon& horizon, const Written& when);
-  void write_first_horizon();
   void look_at_horizon();
-  [[nodiscard]] LeaseHorizon promised_horizon() const {
-    return horizon_.promised().capped_by(LeaseHorizon(horizon_cap_ns_));
-  }
-  void publish_horizon();
   void plan_turn(Nanoseconds when_ns);
   void flush();
   void check_open(const SimPort::Sent& sent);
@@ -172,17 +174,16 @@ class SimNode {
   Nanoseconds written_before_boot_ns_ = 0;
   Nanoseconds horizon_cap_ns_ = kNever;
   Nanoseconds horizon_of_peers_ns_ = kLongAgo;
-  LeaseHorizon leases_before_;  // on disk when this life began
-  bool clock_in_doubt_ = false;
-  Nanoseconds seen_off_ns_ = 0;
+  EarlierLeases leases_before_;
+  Nanoseconds seen_off_ns_ = 0;  // the steps that the engine has counted in this life
+  Nanoseconds true_off_ns_ = 0;  // by how much its clock was off then, which it does not know
   Written written_;
+  std::optional<Written> writing_;
   cluster::SteadyTime steady_{{}};
-  HorizonPlan horizon_;
-  LeaseHorizon on_disk_;     // by the clock of `written_`
-  LeaseHorizon held_until_;  // true time, by the clients of the lives before
-  std::set<Mac> opens_;      // that have begun a session
+  std::optional<HorizonPlan> horizon_;
+  std::set<Mac> opens_;  // that have begun a session
   std::set<std::uint64_t> sessions_;
-  bool writing_ = false;
+  Nanoseconds disk_fails_ns_ = 0;
   Nanoseconds disk_stalls_ns_ = 0;
   bool held_back_ = false;  // stopped before sending
   std::function<void()> turned_ = [] {};

@@ -122,8 +122,8 @@ void World::make_nodes() {
     });
     place.node = std::make_unique<SimNode>(events_, network_, *place.monitor, plan,
                                            Random(options_.seed, 5 + 1000ULL * i));
-    if ((options_.keeps_locks || options_.resumes) && options_.nodes == 1)
-      place.kept = std::make_unique<SimKeptStore>(events_, *place.node, Random(options_.seed, 79));
+    if (options_.nodes == 1)
+      place.single = std::make_unique<SimSingle>(events_, *place.node, Random(options_.seed, 79));
   }
 }
 
@@ -142,14 +142,14 @@ void World::make_cluster() {
 }
 
 void World::start(Place& place) {
-  place.node->start(place.kept != nullptr && place.kept->has_records());
-  if (place.kept != nullptr) place.kept->started();
-  if (cluster_ != nullptr) cluster_->started(place.index);
+  if (place.single != nullptr) return place.single->start();
+  place.node->start();
+  cluster_->started(place.index);
 }
 
 void World::crash(Place& place) {
   place.node->crash();
-  if (place.kept != nullptr) place.kept->crashed();
+  if (place.single != nullptr) place.single->crashed();
   if (cluster_ != nullptr) cluster_->crashed(place.index);
 }
 
@@ -206,8 +206,7 @@ void World::make_clients() {
     plan.session.slots = static_cast<std::uint8_t>(3 + random_.below(3));
     plan.session.term_ns = random_.spread(200 * kMillisecond, 3 * kSecond);
     plan.session.take_advances = options_.advances;
-    plan.node_clock_is_set = std::any_of(
-        faults_.begin(), faults_.end(), [](const Fault& fault) { return sets_clocks(fault.kind); });
+    plan.node_clock_is_set = sets_any_clock();
     if (options_.nodes > 1) {
       plan.servers.clear();
       const std::uint64_t first = random_.below(options_.nodes);

@@ -7,8 +7,8 @@
 
 #include "tests/sim/simulator/client.hpp"
 #include "tests/sim/simulator/cluster.hpp"
-#include "tests/sim/simulator/kept/kept_store.hpp"
 #include "tests/sim/simulator/node.hpp"
+#include "tests/sim/simulator/single.hpp"
 #include "tests/sim/simulator/stray_holds.hpp"
 
 namespace driftlock::sim {
@@ -24,7 +24,7 @@ class World {
     std::uint32_t index = 0;
     std::unique_ptr<Monitor> monitor;
     std::unique_ptr<SimNode> node;
-    std::unique_ptr<SimKeptStore> kept;  // if the node is alone, and programs keep locks
+    std::unique_ptr<SimSingle> single;  // if the node is alone
     StrayHolds strays{};
     int suspects = 0;
     int holdovers = 0;
@@ -46,6 +46,8 @@ class World {
   void inject(const Fault& fault, Place& place);
   void end(const Fault& fault);
   void end(const Fault& fault, Place& place);
+  void harm_disk(const Fault& fault);
+  [[nodiscard]] bool sets_any_clock() const;
   void step_source(const Fault& fault);
   void publish_clock();
   void expect_whole();

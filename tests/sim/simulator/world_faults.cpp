@@ -114,6 +114,18 @@ void World::step_source(const Fault& fault) {
   }
 }
 
+// A single node's disk may fail instead.
+void World::harm_disk(const Fault& fault) {
+  each_node(nodes_, fault, [&](Place& place) {
+    if (place.single != nullptr && fault.way) return place.node->fail_disk(fault.until_ns);
+    place.node->stall_disk(fault.until_ns);
+  });
+}
+
+bool World::sets_any_clock() const {
+  return std::ranges::any_of(faults_, sets_clocks, &Fault::kind);
+}
+
 void World::inject(const Fault& fault) {
   const auto offset_ns = static_cast<Nanoseconds>(fault.size);
   switch (fault.kind) {
@@ -141,6 +153,8 @@ void World::inject(const Fault& fault) {
     case FaultKind::kClockWalk:
       return each_target(clients_, fault,
                          [&](SimClient& client) { client.walk(fault_random_, true); });
+    case FaultKind::kDiskStall:
+      return harm_disk(fault);
     case FaultKind::kEavesdropper:
       network_.begin(fault);
       return cluster_->begin(fault);
@@ -156,6 +170,9 @@ void World::inject(const Fault& fault) {
 // The wrong clock is corrected by a step, at the latest when the faults are over.
 void World::start_after(const Fault& fault, Place& place) {
   Random random(options_.seed, static_cast<std::uint64_t>(fault.until_ns) + place.index);
+  // After a reboot, only the time of day tells a single node when its kept locks end.
+  const bool needs_time = (options_.keeps_locks || options_.resumes) && sets_any_clock();
+  if (place.single != nullptr && !needs_time && random.chance(0.15)) place.single->reboot();
   if (!options_.reboots || cluster_ == nullptr || (place.index != 0 && random.chance(0.5)))
     return start(place);
   const auto correct = [&place] { place.node->time().step(-std::exchange(place.wrong_ns, 0)); };
@@ -208,6 +225,8 @@ void World::end(const Fault& fault) {
     case FaultKind::kStorePutBack:
       oracle_.kept().lose_stored(events_.now_ns());
       return cluster_->end(fault);
+    case FaultKind::kDiskStall:
+      return;
     case FaultKind::kEavesdropper:
       network_.end(fault);
       return cluster_->end(fault);

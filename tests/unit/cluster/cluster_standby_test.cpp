@@ -3,6 +3,7 @@
 
 #include "src/cluster/roster_sender.hpp"
 #include "src/cluster/standby.hpp"
+#include "src/wire/generated/peer_records.hpp"
 #include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::test {
@@ -12,9 +13,11 @@ EngineOptions with_standby() {
   EngineOptions options;
   options.sessions = {.sessions_max = 2048, .slots_per_session = 2};
   options.locks = {.locks_max = 16, .claims_max = 16, .long_keys_max = 4};
-  options.clustered = options.horizon_only_rises = options.has_standby = true;
+  options.clustered = options.has_peers = options.has_standby = true;
   return options;
 }
+
+constexpr LockKey kName{.namespace_id = 5, .key = {}};
 
 // Node 0 has the roster, node 1 the copy.
 class Rosters : public ::testing::Test {
@@ -53,7 +56,8 @@ class Rosters : public ::testing::Test {
     ledger_.sessions.at(session).slot_count = 2;
     ledger_.sessions.at(session).term_us = 1'000'000;
     roster_.session_began(session);
-    EXPECT_FALSE(roster_.admit(session));
+    for (std::size_t name = 0; name <= kAskedMax; ++name)
+      EXPECT_FALSE(roster_.admit(session, name, kName));
     return session;
   }
   void fail_owner() {
@@ -83,8 +87,9 @@ TEST_F(Rosters, TheNextOwnerWaitsForTheListedSessionsAndTheirTerms) {
   fail_owner();
   ASSERT_EQ(windows_.size(), 1U);
   EXPECT_EQ(windows_[0].sessions, 1U);
-  EXPECT_TRUE(windows_[0].window->keeps(0, failed_ns + kSecond));
-  EXPECT_FALSE(windows_[0].window->keeps(0, world_.now_ns + kSecond));
+  EXPECT_TRUE(windows_[0].window->keeps(0, kName.namespace_id, failed_ns + kSecond));
+  EXPECT_FALSE(windows_[0].window->keeps(0, kName.namespace_id + 1, failed_ns));
+  EXPECT_FALSE(windows_[0].window->keeps(0, kName.namespace_id, world_.now_ns + kSecond));
 }
 
 // The standby sees the gap of its own lease and the new map in one step.
@@ -131,7 +136,7 @@ TEST_F(Rosters, ALongBacklogGetsThroughLosses) {
   constexpr std::size_t kSessions = 2000;
   for (std::size_t i = 0; i < kSessions; ++i) busy_session();
   const auto keep_busy = [this] {
-    for (std::uint32_t i = 0; i < kSessions; ++i) static_cast<void>(roster_.admit(i));
+    for (std::uint32_t i = 0; i < kSessions; ++i) static_cast<void>(roster_.admit(i, 0, kName));
   };
   for (int i = 0; i < 40; ++i) {
     if (i == 10) is_lost_ = [count = 0]() mutable { return ++count % 7 == 0; };
@@ -144,6 +149,20 @@ TEST_F(Rosters, ALongBacklogGetsThroughLosses) {
   fail_owner();
   ASSERT_EQ(windows_.size(), 1U);
   EXPECT_EQ(windows_[0].sessions, kSessions);
+}
+
+TEST(RosterUpdate, OfAnEarlierReleaseListsABusySessionWithAllNamespaces) {
+  RosterUpdate update;
+  update.from = 1;
+  update.to = 2;
+  update.entries.push_back({0, {.lease = {.any_lock = true}, .locks = {}, .namespaces = {5}}});
+  std::vector<std::uint8_t> datagram = write(update, {});
+  const auto entry = [&] { return read_roster_update(datagram, 2).value().entries.at(0).second; };
+  EXPECT_EQ(entry().namespaces, std::vector<std::uint16_t>{5});
+  const auto scope = datagram.begin() + sizeof(wire::Header) + sizeof(wire::RosterHead) +
+                     sizeof(wire::RosterEntryHead);
+  std::fill_n(scope, 4, 0);
+  EXPECT_TRUE(entry().lease.any_lock && entry().namespaces.empty());
 }
 
 // The first part of one round is lost; that of the next leaves out an entry that has changed again.

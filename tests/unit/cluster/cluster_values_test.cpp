@@ -34,26 +34,6 @@ TEST(Slots, AreAPublicHash) {
   EXPECT_EQ(seen.size(), kSlotCount);
 }
 
-TEST(Duties, TheLcoresOfALoneNodeShareTheSlots) {
-  const LoneNode node{0x0A000001, 4780, 3, 7, LeaseHorizon(1234)};
-  std::array<Duties, 3> duties;
-  for (std::uint16_t i = 0; i < 3; ++i) fill_duties(node, duties[i], i);
-  for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    int served = 0;
-    for (std::uint16_t i = 0; i < 3; ++i) {
-      const SlotDuty& duty = duties[i].slots[slot];
-      EXPECT_EQ(duty.leases_until_tai_ns, 1234);
-      if (duty.state != DutyState::kServed) continue;
-      ++served;
-      EXPECT_EQ(duty.epoch, 7U + i);
-      EXPECT_EQ(duties[(i + 1) % 3].slots[slot].owner,
-                wire::endpoint_word(0x0A000001, static_cast<std::uint16_t>(4780 + i)));
-    }
-    EXPECT_EQ(served, 1);
-  }
-  EXPECT_EQ(duties[0].map_bytes, duties[2].map_bytes);
-}
-
 // Who made the map knew the node with more lcores than it has.
 TEST(Duties, AnLcoreThatIsGoneHasAnother) {
   NodeRecord record;

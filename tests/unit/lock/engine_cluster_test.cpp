@@ -11,10 +11,11 @@ class ClusterEngine : public EngineFixture {
  protected:
   ClusterEngine() {
     EngineOptions options = small_options();
-    options.clustered = options.horizon_only_rises = true;
+    options.clustered = options.has_peers = true;
     restart(options);
     duties_.version = 1;
     for (SlotDuty& slot : duties_.slots) slot = {DutyState::kServed, false, 7, kLongAgo, 0};
+    duties_.slots.back().leases_until_tai_ns = 0;  // the engine reads only one of equal duties
     duties_.map_bytes.assign(2500, 0xAB);
     node_->set_duties(&duties_);
     node_->set_serve_until(now_ns_ + 3600 * kSecond);
@@ -72,7 +73,7 @@ TEST_F(ClusterEngine, ADoubleHoldsEveryTokenExactly) {
 // The client has no session here yet, and may have only one: that must be the one that it opens.
 TEST_F(ClusterEngine, WhatIsTakenInIsNoSessionOfItsClients) {
   EngineOptions options = small_options();
-  options.clustered = options.horizon_only_rises = true;
+  options.clustered = options.has_peers = true;
   options.sessions_per_client_max = 1;
   options.namespaces = {{.id = 0, .locks_max = 1}};
   restart(options);

@@ -127,6 +127,14 @@ class EngineFixture : public ::testing::Test {
     node_ = std::make_unique<Engine>(options, keyring_, std::pmr::new_delete_resource());
     node_->advance(reading());
   }
+  // The engine grants nothing until know_kept().
+  void await_kept() {
+    const EngineOptions& options = node_->options();
+    awaiting_duties_.slots.fill(
+        {DutyState::kServed, false, options.epoch, options.ready_after_tai_ns, 0, true});
+    node_->set_duties(&awaiting_duties_);
+  }
+  void know_kept() { node_->know_kept(std::bitset<kSlotCount>().set(), awaiting_duties_); }
   Reply convert(Client& client, const std::string& key, std::uint64_t token, Mode mode,
                 Nanoseconds wait_ns = 0, int slot = 0) {
     Request request = numbered(client, Op::kConvert, key, slot);
@@ -190,6 +198,7 @@ class EngineFixture : public ::testing::Test {
   }
 
   Keyring keyring_{{{1, "demo", SecretKey{{1, 2, 3, 4}}}}, 1};
+  Duties awaiting_duties_;
   std::unique_ptr<Engine> node_ =
       std::make_unique<Engine>(small_options(), keyring_, std::pmr::new_delete_resource());
   Nanoseconds now_ns_ = kStart;

@@ -53,13 +53,13 @@ class EngineKept : public EngineFixture {
   void next_incarnation() {
     EngineOptions options = small_options();
     ++options.epoch;
-    options.awaits_kept = true;
     options.ready_after_tai_ns = now_ns_ + kSecond;
     restart(options);
+    await_kept();
   }
   void load() {
     ASSERT_TRUE(node_->kept().load(stored_.value(), reading()));
-    node_->know_kept(std::bitset<kSlotCount>().set(), nullptr);
+    know_kept();
   }
 
   Client client_ = open();

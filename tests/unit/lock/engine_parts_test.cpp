@@ -97,7 +97,7 @@ TEST(Leases, AnEndNeverGoesBackNorPastTheHorizon) {
   const Nanoseconds before_ns = session.lease_end_ns;
   parts.authority.leases.extend(session, at(0), 1000);
   EXPECT_EQ(session.lease_end_ns, before_ns);
-  parts.authority.leases.set_horizon(LeaseHorizon(kStart + 7 * kSecond));
+  parts.authority.leases.set_horizon(kStart + 7 * kSecond);
   parts.authority.leases.extend(session, at(3 * kSecond), 5'000'000);
   EXPECT_EQ(session.lease_end_ns, kStart + 7 * kSecond);
   // What was wanted is known, so that the horizon can follow.

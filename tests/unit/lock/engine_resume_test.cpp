@@ -53,16 +53,16 @@ class EngineResume : public EngineFixture {
   void next_owner(std::uint32_t epochs = 1) {
     EngineOptions options = small_options();
     options.epoch += epochs;
-    options.awaits_kept = true;
     options.ready_after_tai_ns = now_ns_ + kTerm;
     restart(options);
+    await_kept();
     rival_ = open();
   }
   void load() {
     if (record_) {
       EXPECT_TRUE(node_->kept().load(*record_, reading()));
     }
-    node_->know_kept(std::bitset<kSlotCount>().set(), nullptr);
+    know_kept();
   }
 
   Client rival_ = open();
@@ -217,7 +217,7 @@ TEST_F(EngineResume, ARenewalThatArrivedInTimeCounts) {
   RequestContext late = context();
   now_ns_ += kSecond;
   late.now = reading();
-  for (int turn = 0; turn < 100; ++turn) node_->advance(late.now, false, kSecond);
+  for (int turn = 0; turn < 100; ++turn) node_->advance(late.now, kSecond);
   Reply reply;
   node_->handle(holder_.session, numbered(holder_, Op::kRenew, "", 0), 0, late, reply);
   EXPECT_EQ(reply.status, Status::kOk);

@@ -15,7 +15,7 @@ class RosterEngine : public EngineFixture {
  protected:
   RosterEngine() {
     EngineOptions options = small_options();
-    options.clustered = options.horizon_only_rises = options.has_standby = true;
+    options.clustered = options.has_peers = options.has_standby = true;
     options.sessions.sessions_max = 64;
     options.locks.locks_max = 2 * kListedLocksMax;
     options.namespaces = {{.id = 0, .fence = true}};
@@ -90,18 +90,44 @@ class RosterEngine : public EngineFixture {
   ListedSlots slots_;
 };
 
-TEST_F(RosterEngine, OnlyTheFirstGrantWaitsForTheStandbys) {
+TEST_F(RosterEngine, OnlyTheFirstGrantOfANameWaitsForTheStandbys) {
   Client client = open();
   EXPECT_EQ(acquire(client, "a").status, Status::kQueued);
   pass(100 * kMillisecond);
   EXPECT_TRUE(nothing_pushed());
   confirm();
-  EXPECT_TRUE(listed_[client.session].lease.any_lock);
-  EXPECT_EQ(pushed().status, Status::kOk);
+  EXPECT_FALSE(listed_[client.session].lease.any_lock);
+  EXPECT_EQ(listed_[client.session].entry().locks, std::vector{print_of(name("a"))});
+  const Reply held = pushed();
+  ASSERT_EQ(release(client, "a", held.token).status, Status::kOk);
   const std::uint64_t told = node_->roster().news_told();
-  EXPECT_EQ(acquire(client, "b").status, Status::kOk);
+  EXPECT_EQ(acquire(client, "a").status, Status::kOk);
   pass(kMillisecond);
   EXPECT_EQ(node_->roster().news_told(), told);
+  EXPECT_EQ(acquire(client, "b").status, Status::kQueued);
+}
+
+TEST_F(RosterEngine, ASessionWithManyNamesIsListedWithItsNamespaceAndWaitsNoMore) {
+  Client client = open();
+  for (std::size_t i = 0; i <= kAskedMax; ++i)
+    ASSERT_EQ(acquire_confirmed(client, std::to_string(i)).status, Status::kOk);
+  EXPECT_TRUE(listed_[client.session].lease.any_lock);
+  EXPECT_EQ(listed_[client.session].entry().namespaces, std::vector<std::uint16_t>{0});
+  EXPECT_EQ(acquire(client, "new").status, Status::kOk);
+  Request elsewhere = acquire_request(client, "new");
+  elsewhere.namespace_id = 5;
+  EXPECT_EQ(send(client, elsewhere).status, Status::kQueued);
+}
+
+TEST_F(RosterEngine, ASilentBusySessionStopsNoOtherNamespace) {
+  Client client = open();
+  RosterEntry silent = busy(9);
+  silent.namespaces = {5};
+  take_over({silent});
+  EXPECT_EQ(acquire_confirmed(client, "a").status, Status::kOk);
+  Request there = acquire_request(client, "a");
+  there.namespace_id = 5;
+  EXPECT_EQ(send(client, there).status, Status::kNotReady);
 }
 
 TEST_F(RosterEngine, AGroupThatWaitsForAllItsLocksIsNotGrantedUnconfirmed) {
@@ -282,7 +308,8 @@ TEST_F(RosterEngine, NoDowngradeIsAnsweredWhileANewerHolderMayCome) {
   Client first = open();
   Client second = open();
   const Reply older = acquire_confirmed(first, "a");
-  static_cast<void>(acquire_confirmed(second, "b"));
+  ASSERT_EQ(acquire(second, "a").status, Status::kBusy);
+  confirm();
   Request takes = acquire_request(second, "a");
   takes.flags = wire::kTakeOver;
   const Reply newer = send(second, takes);

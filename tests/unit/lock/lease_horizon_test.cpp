@@ -38,94 +38,56 @@ TEST(LeaseHorizon, OneCoversAnotherWhereItIsAsLateInEverySlot) {
   LeaseHorizon other(200);
   EXPECT_FALSE(some.covers(other));
   EXPECT_FALSE(other.covers(some));
-  const LeaseHorizon least = some.capped_by(other);
-  EXPECT_EQ(least.of(5), 200);
-  EXPECT_EQ(least.of(6), 100);
   other.raise(some);
   EXPECT_TRUE(other.covers(some));
-  EXPECT_TRUE(other.covers(least));
 }
 
 class HorizonPlanTest : public testing::Test {
  protected:
-  static constexpr HorizonPlan::Steps kSteps{.ahead_ns = 40, .least_ns = 10, .worth_ns = 30};
+  static constexpr HorizonPlan::Steps kSteps{std::chrono::seconds(4), std::chrono::seconds(1)};
 
-  // As the thread does; returns what it wrote, if anything.
-  std::optional<LeaseHorizon> turn(HorizonPlan& plan, const LeaseHorizon& needed) {
-    const auto due = plan.look(needed, ++surveys_);
-    if (due) plan.written(*due);
-    EXPECT_TRUE(plan.on_disk().covers(plan.promised()));
-    return due;
+  // As the thread does, at that steady second. Returns the second that it wrote for all slots.
+  static std::optional<Nanoseconds> turn(HorizonPlan& plan, Nanoseconds now_s, Nanoseconds needed_s,
+                                         Nanoseconds steps_s = 0) {
+    const ClockNow now({Interval::around((now_s + steps_s) * kSecond, 0), 0, ClockState::kSync, 0,
+                        steps_s * kSecond});
+    const auto due = plan.look(now, {needed_s * kSecond}, false);
+    if (!due) return std::nullopt;
+    plan.written([](SteadyInstant) {});
+    return due->of_all() / kSecond;
   }
-  std::uint64_t surveys_ = 0;
 };
 
 TEST_F(HorizonPlanTest, TheDiskIsAheadOfWhatIsNeeded) {
-  HorizonPlan plan(kSteps, LeaseHorizon(), true);
-  EXPECT_EQ(turn(plan, LeaseHorizon(100)), LeaseHorizon(140));
-  EXPECT_EQ(turn(plan, LeaseHorizon(130)), std::nullopt);
-  EXPECT_EQ(turn(plan, LeaseHorizon(131)), LeaseHorizon(171));
+  HorizonPlan plan(kSteps, {}, {});
+  EXPECT_EQ(turn(plan, 95, 100), 104);
+  EXPECT_EQ(turn(plan, 98, 103), std::nullopt);
+  EXPECT_EQ(turn(plan, 99, 104), 108);
 }
 
-TEST_F(HorizonPlanTest, ALongLeaseThatIsGivenUpLeavesTheDiskOnceTheEnginesHaveLooked) {
-  HorizonPlan plan(kSteps, LeaseHorizon(), true);
-  LeaseHorizon needed(100);
-  needed.raise(7, 9000);
-  ASSERT_TRUE(turn(plan, needed));
-  EXPECT_EQ(plan.promised().of(7), 9040);
-  EXPECT_EQ(turn(plan, LeaseHorizon(100)), std::nullopt);
-  EXPECT_EQ(plan.promised().of(7), 140);  // promised no more, and still on the disk
-  EXPECT_EQ(plan.on_disk().of(7), 9040);
-  EXPECT_EQ(turn(plan, LeaseHorizon(100)), std::nullopt);
-  EXPECT_EQ(turn(plan, LeaseHorizon(100)), LeaseHorizon(140));
+TEST_F(HorizonPlanTest, TheHorizonForAllSlotsNeverFalls) {
+  HorizonPlan plan(kSteps, {}, {});
+  ASSERT_EQ(turn(plan, 95, 9000), 9004);
+  EXPECT_EQ(turn(plan, 96, 101), std::nullopt);
+  EXPECT_EQ(plan.usual().ns, 9004 * kSecond);
 }
 
-TEST_F(HorizonPlanTest, WhatSomebodyStillNeedsStays) {
-  HorizonPlan plan(kSteps, LeaseHorizon(), true);
-  LeaseHorizon needed(100);
-  needed.raise(7, 9000);
-  ASSERT_TRUE(turn(plan, needed));
-  EXPECT_EQ(turn(plan, LeaseHorizon(100)), std::nullopt);
-  for (int i = 0; i < 4; ++i) EXPECT_EQ(turn(plan, needed), std::nullopt);
-  EXPECT_EQ(plan.promised().of(7), 9040);
+TEST_F(HorizonPlanTest, RestartsDoNotAddUpTheirMargins) {
+  HorizonPlan plan(kSteps, {LeaseHorizon(104 * kSecond)}, {});
+  EXPECT_EQ(turn(plan, 96, 101), std::nullopt);
 }
 
-TEST_F(HorizonPlanTest, AClustersNeverFalls) {
-  HorizonPlan plan(kSteps, LeaseHorizon(), false);
-  ASSERT_TRUE(turn(plan, LeaseHorizon(9000)));
-  for (int i = 0; i < 4; ++i) EXPECT_EQ(turn(plan, LeaseHorizon(100)), std::nullopt);
-  EXPECT_EQ(plan.promised().of_all(), 9040);
+TEST_F(HorizonPlanTest, AStepOfTheClockMovesNoHorizon) {
+  HorizonPlan plan(kSteps, {}, {});
+  ASSERT_EQ(turn(plan, 95, 100), 104);
+  EXPECT_EQ(turn(plan, 96, 101, 100), std::nullopt);
+  EXPECT_EQ(turn(plan, 99, 104, -3), 108);
 }
 
-TEST(HorizonPlan, RestartsDoNotAddUpTheirMargins) {
-  const LeaseHorizon before(100 * kSecond);
-  HorizonPlan plan({.ahead_ns = 4 * kSecond, .least_ns = kSecond, .worth_ns = 3 * kSecond}, before,
-                   true);
-  EXPECT_FALSE(plan.look(before, 1));
-  EXPECT_EQ(plan.look(before.later_by(1), 2), before.later_by(4 * kSecond + 1));
-}
-
-TEST(HorizonPlan, AStepAheadForgetsNoLongLease) {
-  HorizonPlan plan({.ahead_ns = 4 * kSecond, .least_ns = kSecond, .worth_ns = 3 * kSecond}, {},
-                   true);
-  plan.follow_clock(0, 1);
-  plan.written(LeaseHorizon(64 * kSecond));
-  EXPECT_FALSE(plan.awaits_survey(1));
-  plan.follow_clock(100 * kSecond, 1);
-  EXPECT_TRUE(plan.awaits_survey(2));
-  EXPECT_FALSE(plan.look(LeaseHorizon(105 * kSecond), 2)) << "that survey began before the step";
-  EXPECT_EQ(plan.look(LeaseHorizon(160 * kSecond), 3), LeaseHorizon(164 * kSecond));
-}
-
-TEST(HorizonPlan, AStepBackGainsNoTime) {
-  HorizonPlan plan({.ahead_ns = 4 * kSecond, .least_ns = kSecond, .worth_ns = 3 * kSecond}, {},
-                   true);
-  plan.follow_clock(0, 1);
-  plan.written(LeaseHorizon(100 * kSecond));
-  plan.follow_clock(-3 * kSecond, 1);
-  EXPECT_EQ(plan.promised(), LeaseHorizon(97 * kSecond));
-  EXPECT_FALSE(plan.look(LeaseHorizon(99 * kSecond), 2)) << "that survey began before the step";
-  EXPECT_EQ(plan.look(LeaseHorizon(97 * kSecond), 3), LeaseHorizon(101 * kSecond));
+TEST_F(HorizonPlanTest, LeasesThatWereNotRecordedCountFromTheFirstReading) {
+  HorizonPlan plan(kSteps, {LeaseHorizon(104 * kSecond), std::chrono::seconds(60)}, {});
+  EXPECT_EQ(turn(plan, 96, 101), 156);
+  EXPECT_EQ(turn(plan, 100, 105), 156);
 }
 
 }  // namespace lease_horizon_test

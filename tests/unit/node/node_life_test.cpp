@@ -111,15 +111,10 @@ TEST_F(LifeTest, AClockThatWasSetBetweenTwoLivesIsNoticed) {
   }
   auto life = Life::begin(directory_);
   ASSERT_TRUE(life.ok());
-  const auto ahead = [&](Nanoseconds now_ns) {
-    ClockReading now;
-    now.tai = Interval::around(now_ns, 0);
-    return static_cast<double>((*life)->clock_set_ahead(now, kNever));
-  };
-  constexpr double kTheTestsOwnTime = 60e9;
-  EXPECT_NEAR(ahead(kThen), 0, kTheTestsOwnTime);
-  EXPECT_NEAR(ahead(kThen + 3600 * kSecond), 3600e9, kTheTestsOwnTime);
-  EXPECT_NEAR(ahead(kThen - 3600 * kSecond), -3600e9, kTheTestsOwnTime);
+  const Interval expected = (*life)->expected_time(std::chrono::hours(1));
+  constexpr Nanoseconds kTheTestsOwnTime = 60 * kSecond;
+  EXPECT_GE(expected.earliest, kThen);
+  EXPECT_LT(expected.latest, kThen + kTheTestsOwnTime);
 }
 
 TEST_F(LifeTest, OnlyTheOptionLetsAClusterBeginWithLowEpochs) {
@@ -206,11 +201,8 @@ TEST_F(LifeTest, AStateDirectoryOfTheFirstFormatOpens) {
   EXPECT_EQ((*life)->leases_before().of_all(), 345);
   EXPECT_EQ((*life)->map_version_before(), 0U);
   // It does not say when it was written: no earlier than the longest lease before.
-  ClockReading now;
-  now.tai = Interval::around(300, 0);
-  EXPECT_EQ((*life)->clock_set_ahead(now, 20), -25);
-  now.tai = Interval::around(330, 0);
-  EXPECT_EQ((*life)->clock_set_ahead(now, 20), 0);
+  EXPECT_EQ((*life)->expected_time(Duration(20)).earliest, 325);
+  EXPECT_EQ((*life)->expected_time(Duration(20)).latest, kNever);
 }
 
 TEST_F(LifeTest, AStateDirectoryOfTheSecondFormatIsBelieved) {

@@ -69,14 +69,29 @@ TEST_F(StateFile, AHorizonInMemoryOutlivesTheProcess) {
     auto life = Life::begin(state, 1, standby);
     ASSERT_TRUE(life.ok()) << life.error().message;
     ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(1000), 0).ok());
-    ASSERT_TRUE((*life)->record_standby(5 * kSecond - step_ns, -step_ns).ok());
+    ASSERT_TRUE((*life)->record_standby(600 * kSecond - step_ns, -step_ns).ok());
   }
   auto next = Life::begin(state, 1, standby);
   ASSERT_TRUE(next.ok());
-  EXPECT_GE((*next)->leases_before().last(), 5 * kSecond);
-  EXPECT_LT((*next)->leases_before().last(), step_ns);
-  EXPECT_FALSE((*next)->may_have_stood_by());
-  EXPECT_TRUE(std::filesystem::is_empty(standby)) << "the disk has it now";
+  EXPECT_GT((*next)->earlier_leases().unrecorded, Duration::zero());
+  EXPECT_LE((*next)->earlier_leases().unrecorded, Duration(step_ns / 2));
+}
+
+// State directory 14: the wait stays owed until a horizon covers it.
+TEST_F(StateFile, AHorizonInMemoryThatMayBeLostIsWaitedFor) {
+  const std::string standby = directory_ + "/memory";
+  std::filesystem::create_directories(standby);
+  const auto begin = [&] {
+    return std::move(Life::begin(directory_ + "/state", 1, standby).value());
+  };
+  const std::string stem = begin()->memory_stem();
+  EXPECT_EQ(begin()->earlier_leases().unrecorded, Duration::zero());
+  std::filesystem::remove(stem);
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(begin()->earlier_leases().unrecorded, std::chrono::seconds(8));
+  ASSERT_TRUE(begin()->record_horizon(LeaseHorizon(1000), 0, true).ok());
+  EXPECT_TRUE(std::filesystem::is_empty(standby));
+  EXPECT_EQ(begin()->earlier_leases().unrecorded, Duration::zero());
 }
 
 TEST_F(StateFile, ReadsTheHorizonInMemoryOfAnEarlierRelease) {

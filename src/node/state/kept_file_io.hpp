@@ -1,4 +1,4 @@
-// Reads and writes the file `kept` in the state directory; see cluster::KeptFile.
+// Reads and writes the file `kept` in the state directory; see cluster::LocalStore.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-#include "src/node/kept/kept_file_io.hpp"
+#include "src/node/state/kept_file_io.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,0 +1,1 @@
+single_sources = files('local_store.cpp', 'single_node.cpp')

@@ -1,0 +1,92 @@
+#include "src/node/threads/single_thread.hpp"
+
+#include <poll.h>
+#include <pthread.h>
+
+#include <fstream>
+#include <utility>
+
+#include "src/base/text_hash.hpp"
+#include "src/node/lcore/engine_access.hpp"
+#include "src/node/log/log.hpp"
+#include "src/node/state/kept_file_io.hpp"
+
+namespace driftlock {
+
+using std::chrono::milliseconds;
+
+SingleThread::SingleThread(Parts parts, cluster::SingleStart start)
+    : parts_(std::move(parts)), node_(std::move(start), engines_of(parts_.lcores), *this) {}
+
+void SingleThread::start() {
+  do {
+    turn();
+  } while (node_.wait() == Duration::zero());
+  cluster::BarrierTask gauges_are_set;
+  for (const auto& lcore : parts_.lcores) lcore->shard->ask(gauges_are_set);
+  thread_ = std::jthread([this](const std::stop_token& stopping) {
+    pthread_setname_np(pthread_self(), "cluster");
+    const std::stop_callback wake(stopping, [this] { parts_.bell.ring(); });
+    while (!stopping.stop_requested()) {
+      const std::uint64_t changes_seen = changes();
+      turn();
+      sleep(changes_seen);
+    }
+  });
+}
+
+cluster::Uptime SingleThread::uptime() const {
+  static const std::uint64_t kBoot = [] {
+    std::ifstream file("/proc/sys/kernel/random/boot_id");
+    std::string id;
+    return file >> id ? TextHash().add(id).value() : 0;
+  }();
+  timespec up{};
+  clock_gettime(CLOCK_BOOTTIME, &up);
+  return {kBoot, up.tv_sec * kSecond + up.tv_nsec};
+}
+
+void SingleThread::log(const cluster::Note& note) {
+  log_line(LogLevel::kError, note.text);
+}
+
+std::uint64_t SingleThread::changes() const {
+  return sum_of(parts_.lcores, [](const Lcore& each) { return each.engine->kept().changes(); });
+}
+
+void SingleThread::turn() {
+  if (outcome_.valid() && outcome_.wait_for(Duration::zero()) == std::future_status::ready)
+    take_outcome();
+  std::optional<cluster::KeptWrite> write = node_.turn();
+  if (!write) return;
+  busy_until_ = UpInstant{uptime().up_ns} + std::chrono::seconds(2);
+  std::promise<Status> outcome;
+  outcome_ = outcome.get_future();
+  writer_ = std::jthread([this, write = *std::move(write), outcome = std::move(outcome)]() mutable {
+    outcome.set_value(write_kept_file(parts_.life.directory(), write));
+    parts_.bell.ring();
+  });
+}
+
+void SingleThread::take_outcome() {
+  const Status written = outcome_.get();
+  node_.written(written.ok());
+  if (std::exchange(has_failed_, !written.ok()) != written.ok()) return;
+  if (written.ok()) return log_line(LogLevel::kInfo, "kept locks are stored again");
+  log_line(LogLevel::kError, "kept locks cannot be stored", {{"trouble", written.error().message}});
+}
+
+// Lcores that do not ring are checked often only while locks are being kept.
+void SingleThread::sleep(std::uint64_t changes_seen) {
+  UpInstant now{uptime().up_ns};
+  for (const UpInstant until = now + node_.wait(); now < until; now = {uptime().up_ns}) {
+    const Duration nap =
+        !parts_.polls_lcores ? until - now : milliseconds(now < busy_until_ ? 1 : 20);
+    pollfd bell{parts_.bell.descriptor(), POLLIN, 0};
+    if (poll(&bell, 1, static_cast<int>(std::chrono::ceil<milliseconds>(nap).count())) > 0)
+      return parts_.bell.reset();
+    if (changes() != changes_seen) return;
+  }
+}
+
+}  // namespace driftlock

@@ -1,0 +1,56 @@
+// SimSingle: the machine around a single node: its daemon's SingleThread, its file of kept locks,
+// and the memory that outlives its process. It runs the product's SingleNode. A write takes a
+// while, may fail, and may be cut off by a crash. The memory may run out, and a reboot clears it.
+// One thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/cluster/single/single_node.hpp"
+#include "tests/sim/simulator/node_thread.hpp"
+
+namespace driftlock::sim {
+
+class SimSingle final : private cluster::SingleHost {
+ public:
+  SimSingle(Events& events, SimNode& node, Random random);
+
+  void start();
+  void crashed();
+  void reboot();
+
+ private:
+  [[nodiscard]] ClockReading now() const override { return node_.read(); }
+  [[nodiscard]] cluster::Uptime uptime() const override;
+  void log(const cluster::Note& note) override { events_.trace("node 1 cluster: " + note.text); }
+  [[nodiscard]] SteadyInstant disk_horizon() const override { return {node_.disk_horizon()}; }
+  [[nodiscard]] bool record_fallback(TaiInstant horizon, TaiInstant now) override;
+
+  [[nodiscard]] Duration begin_fallback();
+  [[nodiscard]] std::vector<FormerRoster> begin_roster();
+  void run_on_lcore(EngineTask& task);
+  void plan_turn(Nanoseconds when_ns);
+  void turn();
+  void write(bool is_finished);
+  void finish();
+
+  Events& events_;
+  SimNode& node_;
+  Random random_;
+  NodeThread thread_;
+
+  std::string kept_file_;
+  std::vector<std::byte> roster_memory_;
+  std::optional<UpInstant> fallback_ = UpInstant{0};  // none: its file is missing
+
+  std::optional<RosterCopy> roster_;
+  std::unique_ptr<Duties> duties_;
+  std::optional<cluster::SingleNode> single_;
+  std::optional<cluster::KeptWrite> writing_;
+  std::uint64_t changes_seen_ = 0;
+  Nanoseconds next_turn_ns_ = kNever;
+};
+
+}  // namespace driftlock::sim
