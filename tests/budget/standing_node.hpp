@@ -66,6 +66,7 @@ class StandingNode {
     EngineOptions options;
     options.clustered = options.has_peers = kind == Node::kInCluster;
     if (kind != Node::kInCluster) options.roster_copy = &roster_;
+    options.term_default_ns = options.term_max_ns;  // so no session of the load is long
     options.has_trail = true;
     options.sessions = {kSessions, wire::kSlotsMax};
     options.locks.locks_max = options.locks.claims_max = 4 * bench::kSampleOperations;

@@ -123,6 +123,7 @@ def case_a_monitor_gets_an_exit_status(service):
     service.client().lock("job", wait=30)
     service.kill()
     assert check(service) == 3
+    service.site(1).lose_rosters()
     service.start(lease__term_default_ms=30_000)
     assert check(service) == 2 and service.command(1, "status")[0] == 0
 

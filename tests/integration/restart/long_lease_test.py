@@ -14,7 +14,7 @@ def end(node, how):
     node.wait()
 
 
-def after_a_crash(bench):
+def without_a_roster(bench):
     status = bench.call_json("--admin", bench.admin_socket, "status")[0]
     assert not status["ready"] and 0 < status["ready_in_ms"] < 15_000, status
     assert "their holders go on" in bench.call("--admin", bench.admin_socket, "status")
@@ -23,8 +23,7 @@ def after_a_crash(bench):
     assert bench.call_json("--admin", bench.admin_socket, "status")[0]["ready"]
 
 
-def after_an_orderly_end(bench):
-    """Then nobody else waits at all."""
+def nobody_else_waits(bench):
     assert bench.call_json("--admin", bench.admin_socket, "status")[0]["ready"]
     bench.call("run", "other", "--try", "--", "true")
     bench.call("run", "maintenance", "--try", "--", "true", code=124)
@@ -39,11 +38,16 @@ def main():
             end(node, signal.SIGKILL)
         with bench.daemon() as node:
             node.wait_for("ready:")
-            after_a_crash(bench)
+            nobody_else_waits(bench)
+            end(node, signal.SIGKILL)
+        bench.lose_rosters()
+        with bench.daemon() as node:
+            node.wait_for("ready:")
+            without_a_roster(bench)
             end(node, signal.SIGTERM)
         with bench.daemon() as node:
             node.wait_for("ready:")
-            after_an_orderly_end(bench)
+            nobody_else_waits(bench)
 
 
 if __name__ == "__main__":

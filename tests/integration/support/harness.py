@@ -71,6 +71,16 @@ class Site:
         """Writes `settings`, and `more` in TOML, whose sections must be others."""
         self.config.write_text(toml_lines(self.settings) + more + "\n")
 
+    def rosters(self):
+        """The files in memory that tell a restarted single node whom to wait for."""
+        words = (pathlib.Path(self.settings["node.state_directory"]) / "life").read_text().split()
+        life = dict(zip(words[::2], words[1::2], strict=True))
+        return list(pathlib.Path(life["standby"]).glob(f"lease-horizon-{life['home']}.roster*"))
+
+    def lose_rosters(self):
+        for file in self.rosters():
+            file.unlink()
+
     def daemon(self, *options, prefix=(), environment=None):
         return Process([*prefix, self.driftlockd, "--config", self.config, *options], self.namespace, environment)
 
