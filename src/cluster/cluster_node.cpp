@@ -22,6 +22,7 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       channel_(member_, options.keys, options.encrypts),
       reach_(options.silence_ns),
       disk_(options.member.term_default_ns),
+      sender_(Duration(options.member.term_default_ns)),
       roster_(member_, engines_.rosters()),
       standby_(member_),
       kept_writer_(member_, engines_, options.store, options.kept_alone),
@@ -218,11 +219,24 @@ bool ClusterNode::loads_slots_of(const MoveOrder& order) const {
          std::ranges::any_of(order.slots, is_loading);
 }
 
+// A node whose disk is behind cannot extend leases, so its clients gain nothing by a pace.
+void ClusterNode::begin_hand_over() {
+  Moves& moves = member_.giver().moves();
+  if (moves.stage() != MoveStage::kChosen || sender_.is_settling(member_, now_) ||
+      loads_slots_of(moves.order()))
+    return;
+  if (!disk_.is_behind() && now_.state != ClockState::kLost) {
+    const SteadyInstant now{now_.tai.middle()};
+    if (sender_.pace().waits(now)) return;
+    const MovePace::Size all{member_.map().count_of(member_.self().id),
+                             engines_.sum(&EngineGauges::holders)};
+    moves.limit_order(sender_.pace().slots_max(all, now));
+  }
+  if (MoveOrder order; member_.giver().next_move(order)) sender_.begin(order, member_, now_);
+}
+
 void ClusterNode::tell_duties() {
-  MoveOrder order;
-  if (!sender_.is_settling(member_, now_) && !loads_slots_of(member_.giver().moves().order()) &&
-      member_.giver().next_move(order))
-    sender_.begin(order, member_, now_);
+  begin_hand_over();
   const std::optional<std::uint64_t> ready = sender_.take_ready(now_);
   if (ready && member_.giver().freeze(*ready)) {
     listed_move_ = ready;
@@ -267,7 +281,7 @@ void ClusterNode::list_holders() {
     if (!listing_->is_done() && !has_lapsed) return;
     if (listing_->whole() && !has_lapsed && !order->has_unknown_holders) {
       now_ = member_.now();  // the receiver's time to answer begins after the scan
-      sender_.give(listing_->take(), now_);
+      sender_.give(listing_->take(), now_, listing_->of_one_session());
     } else {
       member_.giver().transferred(order->id, HandOver::kByReclaim);
     }
@@ -286,8 +300,10 @@ void ClusterNode::hand_over() {
     if (receiver_.must_forget()) engines_.run_on_all(forget);
     TakeInTask task(receiver_.to_take());
     if (!receiver_.to_take().empty()) lcore_of(receiver_.to_shard()).run(task);
-    if (const auto answer = receiver_.answer(task.taken(), member_))
+    if (auto answer = receiver_.answer(task.taken(), member_)) {
+      answer->reclaims = engines_.sum(&EngineGauges::reclaims);
       send(answer->to, write(*answer, now_));
+    }
   }
   for (TableMessage message; sender_.next(message, now_);) send_dated(message);
   if (const auto end = sender_.take_end(now_)) member_.giver().transferred(end->first, end->second);

@@ -116,6 +116,7 @@ class ClusterNode {
 
   // The stages of a turn.
   void decide();
+  void begin_hand_over();
   void tell_duties();
   void tell_limits();
   void list_holders();

@@ -111,27 +111,33 @@ class BarrierTask final : public EngineTask {
 // allocates.
 class HolderTask final : public EngineTask {
  public:
-  HolderTask(std::size_t holders_max, const Slicing& slicing)
-      : records_(slicing.records), budget_(slicing) {
+  HolderTask(std::size_t holders_max, std::size_t sessions_max, const Slicing& slicing)
+      : records_(slicing.records), budget_(slicing), by_session_(sessions_max) {
     holders_.reserve(holders_max);
   }
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
-    cursor_ = engine.hand_over(cursor_, records_, now, [this](const HandedClaim& holder) {
-      whole_ = whole_ && holders_.size() < holders_.capacity();
-      if (whole_) holders_.push_back(holder);
-    });
+    cursor_ = engine.hand_over(
+        cursor_, records_, now, [this](const HandedClaim& holder, std::uint32_t session) {
+          of_one_session_ = std::max(of_one_session_, ++by_session_[session]);
+          whole_ = whole_ && holders_.size() < holders_.capacity();
+          if (whole_) holders_.push_back(holder);
+        });
     is_done_ = cursor_ >= engine.locks().locks_max();
     return is_done_ || budget_.is_spent(now);
   }
   [[nodiscard]] bool is_done() const { return is_done_; }
   // False if there were more holders than expected.
   [[nodiscard]] bool whole() const { return whole_; }
+  // The most holds that any session has among them.
+  [[nodiscard]] std::uint32_t of_one_session() const { return of_one_session_; }
   [[nodiscard]] std::vector<HandedClaim> take() { return std::move(holders_); }
 
  private:
   std::uint32_t records_;
   TurnBudget budget_;
   std::vector<HandedClaim> holders_;
+  std::vector<std::uint32_t> by_session_;
+  std::uint32_t of_one_session_ = 0;
   std::uint32_t cursor_ = 0;  // index of the next lock
   bool is_done_ = false;
   bool whole_ = true;

@@ -61,6 +61,12 @@ Nanoseconds Engines::lease_end_wanted() const {
   return wanted_ns;
 }
 
+std::uint64_t Engines::sum(Counter EngineGauges::*gauge) const {
+  std::uint64_t sum = 0;
+  for (const EngineAccess& lcore : lcores_) sum += (lcore.engine->gauges().*gauge).read();
+  return sum;
+}
+
 void Engines::set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns) const {
   for (const EngineAccess& lcore : lcores_) lcore.engine->set_serve_until(until_ns, jumped_ns);
 }
@@ -139,8 +145,9 @@ void Engines::work() {
 
 std::unique_ptr<HolderTask> Engines::list_holders(std::uint16_t lcore) const {
   constexpr std::size_t kSpare = 1024;  // granted since the gauge was set
-  return std::make_unique<HolderTask>(lcores_[lcore].engine->gauges().holders.read() + kSpare,
-                                      slicing_);
+  const Engine& engine = *lcores_[lcore].engine;
+  return std::make_unique<HolderTask>(engine.gauges().holders.read() + kSpare,
+                                      engine.options().sessions.sessions_max, slicing_);
 }
 
 }  // namespace driftlock::cluster

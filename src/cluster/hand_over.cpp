@@ -65,7 +65,9 @@ std::optional<std::uint64_t> HolderSender::take_ready(const ClockReading& now) {
   return head_.hand_over;
 }
 
-void HolderSender::give(std::vector<HandedClaim> holders, const ClockReading& now) {
+void HolderSender::give(std::vector<HandedClaim> holders, const ClockReading& now,
+                        std::uint64_t of_one_session) {
+  pace_.begin({head_.slots.count(), holders.size(), of_one_session}, {now.tai.middle()});
   holders_ = std::move(holders);
   // One after the first in any case: it says that this is all.
   head_.datagrams = 1 + std::max<std::size_t>(
@@ -77,7 +79,8 @@ void HolderSender::give(std::vector<HandedClaim> holders, const ClockReading& no
 
 bool HolderSender::next(TableMessage& message, const ClockReading& now) {
   if (phase_ == Phase::kIdle || phase_ == Phase::kCollecting || refused_) return false;
-  if (phase_ == Phase::kSettling && is_late(now)) phase_ = Phase::kIdle;
+  if (phase_ == Phase::kSettling && is_late(now) && !pace_.waits({now.tai.middle()}))
+    phase_ = Phase::kIdle;
   if (now.tai.middle() >= again_ns_) {
     sent_ = phase_ == Phase::kSettling ? confirmed_ - 1 : confirmed_;  // any one is answered
     again_ns_ = now.tai.middle() + kAgainNs;
@@ -102,6 +105,7 @@ void HolderSender::received(const TableMessage& message, const ClockReading& now
                     message.incarnation == head_.incarnation;
   if (!ours) return;
   refused_ = refused_ || message.op == TableOp::kRefused;
+  if (phase_ >= Phase::kSending) pace_.hear(message.reclaims, {now.tai.middle()});
   seen_version_ = std::max(seen_version_, message.map_version);
   // A receiver that has taken nothing is busy with another giver, and worth waiting for.
   if (phase_ == Phase::kAsking) progress_ns_ = std::max(progress_ns_, now.tai.middle());

@@ -18,12 +18,15 @@
 #include <vector>
 
 #include "src/cluster/member/member.hpp"
+#include "src/cluster/move_pace.hpp"
 #include "src/cluster/records/table_message.hpp"
 
 namespace driftlock::cluster {
 
 class HolderSender {
  public:
+  explicit HolderSender(Duration term = std::chrono::seconds(5)) : pace_(term) {}
+
   void begin(const MoveOrder& order, const Member& member, const ClockReading& now);
   // True until the last receiver serves its slots. Another hand-over would leave too many slots
   // unserved.
@@ -31,7 +34,10 @@ class HolderSender {
   // Returns, once, the number of a hand-over whose slots must freeze now: the receiver is ready or
   // silent.
   [[nodiscard]] std::optional<std::uint64_t> take_ready(const ClockReading& now);
-  void give(std::vector<HandedClaim> holders, const ClockReading& now);
+  // `of_one_session`: the most holds that any session has among them.
+  void give(std::vector<HandedClaim> holders, const ClockReading& now,
+            std::uint64_t of_one_session = 0);
+  [[nodiscard]] const MovePace& pace() const { return pace_; }
   [[nodiscard]] bool next(TableMessage& message, const ClockReading& now);
   void received(const TableMessage& message, const ClockReading& now);
   // Returns the outcome, once; kByReclaim if the receiver did not take everything in time.
@@ -46,6 +52,7 @@ class HolderSender {
   enum class Phase : std::uint8_t { kIdle, kAsking, kCollecting, kSending, kSettling };
   [[nodiscard]] bool is_late(const ClockReading& now) const;
 
+  MovePace pace_;
   Phase phase_ = Phase::kIdle;
   bool refused_ = false;
   std::uint64_t confirmed_ = 0;  // the number of acknowledged datagrams

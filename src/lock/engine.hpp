@@ -235,7 +235,7 @@ class Engine {
       if (!locks().in_use(lock)) return;
       HandedClaim claim;
       for (std::uint32_t i = locks().first_holder(lock); i != kNil; i = locks().next_holder(i)) {
-        if (transfers_.describe(lock, i, claim)) visit(claim);
+        if (transfers_.describe(lock, i, claim)) visit(claim, locks().claim(i).session);
       }
     });
   }

@@ -54,6 +54,11 @@ class Moves {
   [[nodiscard]] bool is_turn_of(NodeId self, const SlotMap& map, Nanoseconds round_trip_ns,
                                 const ClockReading& now) const;
   void begin(MoveOrder order);
+  // Leaves the other slots of a hand-over that is only chosen yet to later ones.
+  void limit_order(std::size_t slots_max) {
+    DRIFTLOCK_ASSERT(stage_ == MoveStage::kChosen && slots_max != 0);
+    order_.slots.resize(std::min(order_.slots.size(), slots_max));
+  }
   void advance(MoveEvent event, const ClockReading& now);
   void give(HandOver how, const ClockReading& now);
   // Assigns the order's slots to their next owner in `map`.

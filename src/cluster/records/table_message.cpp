@@ -63,7 +63,7 @@ std::vector<std::uint8_t> write(const TableMessage& message, const ClockReading&
   head.sequence = message.sequence;
   head.map_version = message.map_version;
   head.hand_over = message.hand_over;
-  head.datagrams = message.datagrams;
+  head.datagrams = is_from_giver(message.op) ? message.datagrams : message.reclaims;
   for (std::size_t i = 0; i < std::min(message.holders.size(), kEndsMax); ++i) {
     wire::store(&head.ends_s[i * kEndBytes], message.holders[i].end_s);
   }
@@ -103,7 +103,7 @@ std::optional<TableMessage> read_table_message(std::span<const std::uint8_t> dat
   message.sequence = head.sequence;
   message.map_version = head.map_version;
   message.hand_over = head.hand_over;
-  message.datagrams = head.datagrams;
+  (is_from_giver(message.op) ? message.datagrams : message.reclaims) = head.datagrams;
   const std::size_t more = std::size_t{header.op_count} - 1;
   if (message.op == TableOp::kBegin) {
     if (more != kSlotRecords) return std::nullopt;

@@ -36,6 +36,7 @@ struct TableMessage {
   std::uint64_t hand_over = 0;    // its number, rising within that incarnation
   std::uint64_t sequence = 0;     // of the datagram, from 0
   std::uint64_t datagrams = 0;    // kHolders: the total number; kBegin: 0
+  std::uint64_t reclaims = 0;     // kTaken: the receiver's count so far
   std::uint64_t map_version = 0;  // as known to the giver
   SlotSet slots;                  // kBegin only
   std::vector<HandedClaim> holders;

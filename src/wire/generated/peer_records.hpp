@@ -183,7 +183,8 @@ struct [[gnu::packed, gnu::may_alias]] HandOverHead {
   std::uint64_t map_version = 0;
   // the number of the hand-over, which rises within an incarnation
   std::uint64_t hand_over = 0;
-  // in operation 5: the number of datagrams, including that of operation 4
+  // in operation 5: the number of datagrams, including that of operation 4. In operation 6: the
+  // receiver's count of all its reclaims, by which the giver paces its hand-overs
   std::uint64_t datagrams = 0;
   // in operation 5: the TAI second at which each holder's lease is over, 32 bits each; 0: not
   // stated

@@ -187,8 +187,9 @@ TEST_F(ClusterEngine, AMovingSlotSendsItsWaitersAway) {
   EXPECT_EQ(acquire(first, "a", 0, Mode::kExclusive, 1).status, Status::kMoving);
   std::vector<HandedClaim> handed;
   for (std::uint32_t at = 0; at < node_->locks().locks_max();) {
-    at = node_->hand_over(at, 4, reading(),
-                          [&](const HandedClaim& claim) { handed.push_back(claim); });
+    at = node_->hand_over(at, 4, reading(), [&](const HandedClaim& claim, std::uint32_t) {
+      handed.push_back(claim);
+    });
   }
   ASSERT_EQ(handed.size(), 1U);
   EXPECT_EQ(handed[0].token, held.token);
@@ -279,8 +280,9 @@ TEST_F(ClusterEngine, AHolderIsKnownByItsTokenOfBeforeAConversionItMayNotHaveHea
   std::vector<HandedClaim> handed;
   duty("a").state = DutyState::kMoving;
   for (std::uint32_t at = 0; at < node_->locks().locks_max();) {
-    at = node_->hand_over(at, 4, reading(),
-                          [&](const HandedClaim& claim) { handed.push_back(claim); });
+    at = node_->hand_over(at, 4, reading(), [&](const HandedClaim& claim, std::uint32_t) {
+      handed.push_back(claim);
+    });
   }
   ASSERT_EQ(handed.size(), 1U);
   EXPECT_EQ(handed[0].former_token, held.token);
