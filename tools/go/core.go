@@ -230,6 +230,15 @@ func (c *core) tellSuccessors() {
 
 func (c *core) holdsLocks() bool { return len(c.locking.holds.byToken) > 0 }
 
+func (c *core) holdsLocksAt(l *link) bool {
+	for _, a := range c.locking.holds.attachments {
+		if a.session == l.session && a.holds.size() > 0 {
+			return true
+		}
+	}
+	return c.locking.holds.loose.size() > 0
+}
+
 func (c *core) mapChanged(former *slotMap) {
 	slots, hasFailed := c.router.slots, false
 	c.locking.holds.mapChanged()

@@ -20,6 +20,7 @@ type listener interface {
 	grantRecalled(*link, reply)
 	mapChanged(former *slotMap)
 	holdsLocks() bool
+	holdsLocksAt(*link) bool // or may, while locks are being reclaimed
 }
 
 // A link is the way to one node. It opens a session whenever it has calls to send, or is wanted.
@@ -29,6 +30,7 @@ type link struct {
 	listener       listener
 	session        *session // may be nil
 	wantedUntilNs  int64
+	neededUntilNs  int64 // then an idle session may close
 	refusal        error // of the last open
 	outbox         outbox
 	opening        *opening // may be nil
@@ -43,7 +45,7 @@ type link struct {
 
 func (l *link) isSilent() bool {
 	if l.session != nil {
-		return l.env.nowNs >= after(l.session.askedNs, silenceNs)
+		return l.env.nowNs >= after(l.session.askedNs, silenceNs+l.session.roundTripNs)
 	}
 	return l.env.nowNs >= after(l.openingSinceNs, silenceNs)
 }
@@ -81,6 +83,26 @@ func (l *link) close() {
 	if l.isClosing, l.opening = true, nil; l.session != nil {
 		l.session.close()
 	}
+}
+
+// leave sends the close once. If it is lost, the session's lease runs out.
+func (l *link) leave() {
+	if l.close(); l.session != nil {
+		l.session.send(l.address)
+		l.endSession()
+	}
+}
+
+// isBusy: a call other than a renewal waits or is under way.
+func (l *link) isBusy() bool {
+	if l.session != nil {
+		for _, c := range l.session.calls {
+			if c.op != opRenew {
+				return true
+			}
+		}
+	}
+	return !l.outbox.isEmpty()
 }
 
 func (l *link) checkLease() {

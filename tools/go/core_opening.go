@@ -73,8 +73,8 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 		return nil, err
 	}
 	s := &session{
-		life: le.Uint64(o.record.clientNonce[:]),
-		env:  o.env, sealer: keys, id: answer.sessionID, epoch: h.epoch, features: answer.features,
+		life: le.Uint64(o.record.clientNonce[:]), roundTripNs: least(o.env.nowNs-sentNs, lastRetryNs),
+		env: o.env, sealer: keys, id: answer.sessionID, epoch: h.epoch, features: answer.features,
 		termNs: answer.termNs, lease: newLease(o.env.drift, h, sentNs, o.env.nowNs),
 		slots: make([]*call, answer.slots), sent: map[uint64]transmission{}, askedNs: never,
 		clientKey: o.key, holdMaxNs: int64(answer.holdMaxMs) * ms,

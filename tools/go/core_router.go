@@ -6,6 +6,7 @@ const (
 	mapPauseNs = 100 * ms // between two requests for the map, unless a newer one is known to exist
 	searchNs   = 100 * ms
 	wantedNs   = 2000 * ms
+	idleNs     = 60000 * ms // a node that is not used for this long loses its session
 )
 
 // A router has the links of a client, and the slot map that says which link serves a lock.
@@ -18,6 +19,7 @@ type router struct {
 	fetch                 attempt
 	fetchedNs, searchedNs int64
 	turn                  int
+	idleCheckNs           int64
 }
 
 func (r *router) linkTo(address netip.AddrPort) *link {
@@ -26,7 +28,8 @@ func (r *router) linkTo(address netip.AddrPort) *link {
 			return l
 		}
 	}
-	l := &link{env: r.env, address: address, listener: r.listener, openingSinceNs: never}
+	l := &link{env: r.env, address: address, listener: r.listener, openingSinceNs: never,
+		neededUntilNs: r.env.nowNs + wantedNs}
 	l.outbox.lines, r.links = map[lineName]*ordered[*call]{}, append(r.links, l)
 	return l
 }
@@ -34,7 +37,9 @@ func (r *router) linkTo(address netip.AddrPort) *link {
 // ownerOf returns nil if nobody is known to serve the slot.
 func (r *router) ownerOf(slot int) *link {
 	if owner := r.slots.owners[slot]; owner.IsValid() {
-		return r.linkTo(owner)
+		l := r.linkTo(owner)
+		l.neededUntilNs = r.env.nowNs + idleNs
+		return l
 	}
 	r.wantsMap = true
 	return nil
@@ -57,6 +62,9 @@ func (r *router) survey() (silent, source *link, newest uint32) {
 
 // step returns when to call again. A link that falls silent wakes the core by its repeats.
 func (r *router) step() int64 {
+	if r.env.nowNs >= r.idleCheckNs && r.slots.version != 0 && len(r.slots.serving) > 0 {
+		r.closeIdle()
+	}
 	silent, source, newest := r.survey()
 	if source != nil && r.fetch.call != nil && !r.fetch.link.answers() {
 		r.fetch.withdraw()
@@ -75,6 +83,51 @@ func (r *router) step() int64 {
 		r.askMap(source, 0, nil)
 	}
 	return never
+}
+
+// closeIdle keeps the sessions in use, and at least two.
+func (r *router) closeIdle() {
+	r.idleCheckNs = r.env.nowNs + wantedNs/2
+	var kept []netip.AddrPort
+	for _, l := range r.links {
+		if r.env.nowNs < l.neededUntilNs || l.isBusy() || r.listener.holdsLocksAt(l) {
+			kept = append(kept, l.address)
+		}
+	}
+	if len(kept) == len(r.links) {
+		return
+	}
+	kept, allAnswer := r.withSpares(kept), true
+	for _, node := range kept {
+		l := r.linkTo(node)
+		l.wantedUntilNs, allAnswer = r.env.nowNs+wantedNs, allAnswer && l.answers()
+	}
+	for _, l := range r.links {
+		if allAnswer && !among(l.address, kept...) {
+			r.links = without(r.links, l)
+			l.leave()
+			r.idleCheckNs = r.env.nowNs
+			return
+		}
+	}
+}
+
+// withSpares adds owners until there are two hosts, or else two ports. Each client has its own order of spares.
+func (r *router) withSpares(nodes []netip.AddrPort) []netip.AddrPort {
+	first := le.Uint64(r.env.identity) % uint64(len(r.slots.serving))
+	owners := join(r.slots.serving[first:], r.slots.serving[:first])
+	if len(nodes) == 0 {
+		nodes = append(nodes, owners[0])
+	}
+	for _, node := range join(nodes, owners) {
+		if node.Addr() != nodes[0].Addr() {
+			return append(without(nodes, node), node)
+		}
+	}
+	if others := without(owners, nodes[0]); len(nodes) == 1 && len(others) > 0 {
+		return append(nodes, others[0])
+	}
+	return nodes
 }
 
 // spares: with a session at a second node the client hears at once that the first has failed. Two ports of one host

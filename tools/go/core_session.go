@@ -32,9 +32,10 @@ type session struct {
 	mapVersion      uint32  // the newest that the node has told
 	calls           []*call // in flight
 	slots           []*call
-	isDoubted       bool                    // an unsigned error says that the node does not know the session
-	isShared        bool                    // a copy of this process has used the session, and keeps its locks
-	askedNs         int64                   // of the first datagram since the last answer
+	isDoubted       bool  // an unsigned error says that the node does not know the session
+	isShared        bool  // a copy of this process has used the session, and keeps its locks
+	askedNs         int64 // of the first datagram since the last answer
+	roundTripNs     int64
 	sequences       [256]uint32             // by request slot; at noSlot, the number of the last keep_for
 	sent            map[uint64]transmission // by nonce
 	nonces          [256]uint64             // a ring of those in sent
@@ -58,7 +59,7 @@ func (s *session) askForSlots() {
 }
 
 func (s *session) start(c *call, r *request, slot uint8) {
-	c.isInFlight, c.slot, c.retryNs, s.calls = true, slot, firstRetryNs, append(s.calls, c)
+	c.isInFlight, c.slot, c.retryNs, s.calls = true, slot, greater(firstRetryNs, 2*s.roundTripNs), append(s.calls, c)
 	if slot != noSlot {
 		s.sequences[slot]++
 		c.sequence, s.slots[slot] = s.sequences[slot], c
@@ -186,6 +187,8 @@ func (s *session) receive(h header, in []byte, pass func(*call, reply)) {
 	if s.isDoubted = false; h.kind == kindReply {
 		delete(s.sent, h.nonce)
 		s.askedNs = never
+		// It rises slowly, so that one pause of either side delays no repeat.
+		s.roundTripNs = least(s.env.nowNs-sent.sentNs, s.roundTripNs*9/8+ms, lastRetryNs)
 		s.lease.learnClock(h, sent.sentNs, s.env.nowNs)
 	} else if s.lease.wasSet(h, s.env.nowNs) {
 		return // the answer to the next repeat tells by how much

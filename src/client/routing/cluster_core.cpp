@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/mark.hpp"
+
 namespace driftlock::client {
 namespace {
 
@@ -70,11 +72,27 @@ Nanoseconds ClusterCore::wake_at() const {
 std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint8_t> out,
                                        Endpoint& to) {
   turn(now);
+  if (router_.may_have_idle(now)) [[unlikely]] {
+    if (const std::size_t bytes = close_idle(now, out, to); bytes != 0) return bytes;
+  }
   for (;;) {
     const bool was_fed = operations_.has_deferred() && operations_.feed_sessions(now);
     if (const std::size_t bytes = next_of_sessions(now, out, to); bytes != 0 || !was_fed)
       return bytes;
   }
+}
+
+// The close is sent once. If it is lost, the session's lease runs out.
+std::size_t ClusterCore::close_idle(const LocalTime& now, std::span<std::uint8_t> out,
+                                    Endpoint& to) {
+  const std::unique_ptr<Link> link = router_.take_idle(now);
+  if (link == nullptr) return 0;
+  DRIFTLOCK_MARK("idle-session-closed", link->core().is_open());
+  link->touch().close(now);
+  const std::size_t bytes = link->touch().next_datagram(now, out);
+  to = link->endpoint;
+  of_closed_ += link->core().counters();
+  return bytes;
 }
 
 std::size_t ClusterCore::next_of_sessions(const LocalTime& now, std::span<std::uint8_t> out,
@@ -208,20 +226,8 @@ std::size_t ClusterCore::locks_held() const {
 }
 
 SessionCounters ClusterCore::counters() const {
-  SessionCounters sum;
-  for (const auto& link : router_.links()) {
-    const SessionCounters& each = link->core().counters();
-    sum.sent += each.sent;
-    sum.repeated += each.repeated;
-    sum.received += each.received;
-    sum.rejected += each.rejected;
-    sum.pauses += each.pauses;
-    sum.sessions_lost += each.sessions_lost;
-    sum.clock_steps += each.clock_steps;
-    sum.renewals_asked += each.renewals_asked;
-    sum.advances += each.advances;
-    sum.advances_used += each.advances_used;
-  }
+  SessionCounters sum = of_closed_;
+  for (const auto& link : router_.links()) sum += link->core().counters();
   return sum;
 }
 

@@ -118,6 +118,8 @@ class ClusterCore {
   void turn(const LocalTime& now);
   [[nodiscard]] std::size_t next_of_sessions(const LocalTime& now, std::span<std::uint8_t> out,
                                              Endpoint& to);
+  [[nodiscard]] std::size_t close_idle(const LocalTime& now, std::span<std::uint8_t> out,
+                                       Endpoint& to);
   void collect(const LocalTime& now);
   void collect(Link& link, const LocalTime& now);
   void change_life_if_free(const LocalTime& now);
@@ -129,6 +131,7 @@ class ClusterCore {
   Router router_;
   Reclaims reclaims_{options_, router_, events_};
   Operations operations_{options_, router_, reclaims_, memory_};
+  SessionCounters of_closed_;  // of the links that are gone
   bool has_used_life_ = false;
   bool told_open_ = false;
   bool told_closed_ = false;

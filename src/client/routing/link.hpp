@@ -20,13 +20,14 @@ class Link {
 
   Endpoint endpoint;
   IdIndex<Route> ours;               // keyed by the session's operation id
+  Nanoseconds needed_until_ns = 0;   // then an idle session may close; see Router::take_idle()
   bool was_owner = false;            // in the last map
   bool was_asked_for_locks = false;  // so its roster may list this client
 
   [[nodiscard]] const SessionCore& core() const { return *core_; }
   SessionCore& touch() {
     settled_ = false;
-    silent_since_ns_.reset();
+    silent_from_ns_.reset();
     return *core_;
   }
   // Draining output does not change the next deadline.
@@ -37,19 +38,17 @@ class Link {
   [[nodiscard]] Nanoseconds wake_at() const {
     return settled_ ? core_->promised_wake_at() : core_->wake_at();
   }
-  [[nodiscard]] Nanoseconds silent_since() const {
-    if (!settled_) return core_->silent_since();
-    if (!silent_since_ns_) silent_since_ns_ = core_->silent_since();
-    return *silent_since_ns_;
+  [[nodiscard]] Nanoseconds silent_from() const {
+    if (!settled_) return core_->silent_from();
+    if (!silent_from_ns_) silent_from_ns_ = core_->silent_from();
+    return *silent_from_ns_;
   }
-  [[nodiscard]] bool is_mute(const LocalTime& now) const {
-    return saturating_add(silent_since(), kSilenceNs) <= now.local_ns;
-  }
+  [[nodiscard]] bool is_mute(const LocalTime& now) const { return silent_from() <= now.local_ns; }
 
  private:
   std::unique_ptr<SessionCore> core_;
   bool settled_ = false;
-  mutable std::optional<Nanoseconds> silent_since_ns_;  // cached from the core while settled
+  mutable std::optional<Nanoseconds> silent_from_ns_;  // cached from the core while settled
 };
 
 using Links = std::vector<std::unique_ptr<Link>>;

@@ -60,7 +60,8 @@ void MapFetch::ask(Link& link, std::uint64_t unreachable, const LocalTime& now) 
   operation.op = wire::Op::kSlotMap;
   operation.page_from = bytes_.size();
   operation.unreachable = unreachable;
-  operation.patience_ns = kMapPatienceNs << std::min(failures_, kMapDoublings);
+  operation.patience_ns =
+      2 * link.core().round_trip_ns() + (kMapPatienceNs << std::min(failures_, kMapDoublings));
   from_ = &link;
   id_ = link.touch().submit(operation, now);
 }
@@ -101,7 +102,7 @@ Nanoseconds MapFetch::wake_at() const {
   if (map_.version() == 0 || links_.size() < 2) return at;
   for (const auto& link : links_) {
     // Once a silence has been noticed, due_ns_ covers it.
-    const Nanoseconds silent_at_ns = saturating_add(link->silent_since(), kSilenceNs);
+    const Nanoseconds silent_at_ns = link->silent_from();
     if (silent_at_ns > turned_at_ns_) at = std::min(at, silent_at_ns);
   }
   return at;

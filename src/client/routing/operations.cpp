@@ -169,7 +169,9 @@ Link* Operations::owner_of(const Operation& operation, const LocalTime& now) {
   }
   const Endpoint owner = operation.at.udp_port != 0 ? operation.at : router_.map().owner_of(name);
   if (owner.udp_port == 0) return nullptr;
-  return &router_.reach(owner, now);
+  Link& link = router_.reach(owner, now);
+  link.needed_until_ns = std::max(link.needed_until_ns, now.local_ns + options_.idle_ns);
+  return &link;
 }
 
 void Operations::dispatch(Route routed, const LocalTime& now, Sending sending) {

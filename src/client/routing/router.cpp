@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <ranges>
 #include <utility>
 
 namespace driftlock::client {
@@ -10,7 +11,8 @@ namespace {
 constexpr Nanoseconds kNextServerNs = 300 * kMillisecond;
 // Beyond some round trips, and after the transport has tried a new socket.
 constexpr Nanoseconds kSearchAfterNs = 400 * kMillisecond;
-constexpr std::size_t kSpareSessions = 2;  // so that a node can be asked if an owner is dead
+// A short program keeps its first sessions. Those of others spread over the cluster.
+constexpr Nanoseconds kUnusedNs = 2 * kSecond;
 
 }  // namespace
 
@@ -22,7 +24,7 @@ Router::Router(const SessionOptions& options, const SecretKey& seed, std::vector
 
 void Router::close(const LocalTime& now) {
   closing_ = true;
-  next_server_at_ns_ = kNever;
+  next_server_at_ns_ = idle_check_ns_ = kNever;
   fetch_.stop();
   for (const auto& link : links_) link->touch().close(now);
 }
@@ -44,7 +46,9 @@ void Router::open(const LocalTime& now) {
 
 void Router::resume(const SavedSession& saved, const LocalTime& now) {
   const Endpoint& owner = saved.owner.udp_port != 0 ? saved.owner : servers_.front();
-  link_to(owner, now).touch().resume(saved, now);
+  Link& link = link_to(owner, now);
+  link.touch().resume(saved, now);
+  link.needed_until_ns = kNever;  // it may hold locks that this process does not know
   servers_tried_ = servers_.size();
 }
 
@@ -76,6 +80,8 @@ Link& Router::link_to(const Endpoint& endpoint, const LocalTime& now) {
   auto link =
       std::make_unique<Link>(endpoint, std::make_unique<SessionCore>(options_, seed, &memory_));
   link->touch().know_map(map_.version(), now);
+  link->needed_until_ns = now.local_ns + std::min(kUnusedNs, options_.idle_ns);
+  if (!links_.empty()) link->touch().assume_round_trip(primary().round_trip_ns());
   link->was_owner =
       map_.version() != 0 && std::ranges::find(map_.owners(), endpoint) != map_.owners().end();
   links_.push_back(std::move(link));
@@ -140,17 +146,56 @@ void Router::use_own_address(Link& link, std::uint64_t word, const LocalTime& no
   link.touch().renew_now(now);  // pushes go to the source of the newest request
 }
 
-void Router::keep_a_spare(const LocalTime& now) {
-  for (std::size_t i = 0; i < map_.owners().size() && links_.size() < kSpareSessions; ++i) {
-    if (map_.owners()[i].udp_port != 0) reach(map_.owners()[i], now);
-  }
-  // Two ports of one host may be two lcores of one node.
-  const auto is_apart = [host = links_.front()->endpoint](const Endpoint& other) {
-    return other.udp_port != 0 && (other.ipv4 != host.ipv4 || other.ipv6 != host.ipv6);
+// With a session at a second host, a client hears at once that the first has failed. If there is
+// none, another lcore must do. Each client begins its search at a slot of its own.
+std::vector<Endpoint> Router::with_spares(std::vector<Endpoint> nodes) const {
+  const auto is_apart = [&nodes](const Endpoint& other) {
+    return nodes.empty() || other.ipv4 != nodes.front().ipv4 || other.ipv6 != nodes.front().ipv6;
   };
-  if (std::ranges::any_of(links_, is_apart, &Link::endpoint)) return;
-  const auto* const spare = std::ranges::find_if(map_.owners(), is_apart);
-  if (spare != map_.owners().end()) reach(*spare, now);
+  for (const bool needs_host : {true, false}) {
+    for (std::size_t i = 0; i < kSlotCount; ++i) {
+      if (needs_host ? nodes.size() > 1 && std::ranges::any_of(nodes, is_apart) : nodes.size() > 1)
+        break;
+      const Endpoint& owner = map_.owners()[(options_.life + i) % kSlotCount];
+      if (owner.udp_port != 0 && (needs_host ? is_apart(owner) : owner != nodes.front()))
+        nodes.push_back(owner);
+    }
+  }
+  return nodes;
+}
+
+void Router::keep_a_spare(const LocalTime& now) {
+  std::vector<Endpoint> nodes;
+  for (const auto& link : links_) nodes.push_back(link->endpoint);
+  for (const Endpoint& node : with_spares(nodes) | std::views::drop(nodes.size())) reach(node, now);
+  if (map_.version() != 0 && options_.reopen && !closing_)
+    idle_check_ns_ = std::min(idle_check_ns_, now.local_ns);
+}
+
+std::unique_ptr<Link> Router::take_idle(const LocalTime& now) {
+  idle_check_ns_ = map_.version() == 0 ? kNever : now.local_ns + kUnusedNs / 2;
+  const auto is_busy = [this](const Link& link) {
+    return !link.ours.empty() || !link.core().is_unused() || fetch_.asks(link);
+  };
+  std::vector<Endpoint> nodes;
+  for (const auto& link : links_) {
+    if (is_busy(*link) || now.local_ns < link->needed_until_ns) nodes.push_back(link->endpoint);
+  }
+  if (nodes.size() == links_.size() || map_.version() == 0) return nullptr;
+  nodes = with_spares(std::move(nodes));
+  bool all_answer = !nodes.empty();
+  for (const Endpoint& node : nodes) {
+    const Link& link = reach(node, now);
+    all_answer = all_answer && link.core().is_trusted() && !link.is_mute(now);
+  }
+  const auto idle = std::ranges::find_if(links_, [&nodes](const auto& link) {
+    return std::ranges::count(nodes, link->endpoint) == 0;
+  });
+  if (!all_answer || idle == links_.end()) return nullptr;
+  idle_check_ns_ = now.local_ns;
+  std::unique_ptr<Link> link = std::move(*idle);
+  links_.erase(idle);
+  return link;
 }
 
 // The first address that opens a session wins. Another may lead to the same node, where a second

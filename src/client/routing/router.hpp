@@ -1,5 +1,6 @@
 // Router: the map of slots, and one link for each node that the client talks to. It decides which
-// addresses are tried, at first and when no node answers any more. Owned by the ClusterCore.
+// addresses are tried, at first and when no node answers any more, and which sessions are kept.
+// Owned by the ClusterCore.
 #pragma once
 
 #include <optional>
@@ -44,6 +45,12 @@ class Router {
   void forget_unopened();
   void use_own_address(Link& link, std::uint64_t word, const LocalTime& now);
   void keep_a_spare(const LocalTime& now);
+  [[nodiscard]] bool may_have_idle(const LocalTime& now) const {
+    return now.local_ns >= idle_check_ns_;
+  }
+  // Removes a link that holds nothing, has not been used lately and is no spare; null if there is
+  // none. The caller closes its session.
+  [[nodiscard]] std::unique_ptr<Link> take_idle(const LocalTime& now);
   void note_sent(const Link& link, const LocalTime& now);
   [[nodiscard]] Nanoseconds search_at() const { return search_at_ns_; }
   void search(const std::vector<Endpoint>& servers, const LocalTime& now);
@@ -52,6 +59,8 @@ class Router {
   [[nodiscard]] std::uint64_t will_version() const;
 
  private:
+  [[nodiscard]] std::vector<Endpoint> with_spares(std::vector<Endpoint> nodes) const;
+
   const SessionOptions& options_;
   NonceSource seeds_;
   const std::vector<Endpoint> servers_;
@@ -60,6 +69,7 @@ class Router {
   OwnerMap map_;
   MapFetch fetch_{links_, map_};
   Nanoseconds search_at_ns_ = kNever;
+  Nanoseconds idle_check_ns_ = kNever;
   std::size_t servers_tried_ = 0;
   Nanoseconds next_server_at_ns_ = kNever;
   bool closing_ = false;

@@ -90,7 +90,7 @@ bool Cancels::answer_here(const PendingOperation& pending, const LocalTime& now)
     return false;  // it gets a request slot shortly
   // A very short wait ends before its first datagram. It must still get a lock that is free.
   if (pending.place == 0 && sender_.may_assign(pending)) return false;
-  if (saturating_add(silent_since(), kSilenceNs) <= now.local_ns) return false;
+  if (silent_from() <= now.local_ns) return false;
   wire::Reply& reply =
       outcomes_
           .add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
@@ -120,8 +120,7 @@ SessionFate Cancels::time_out(const LocalTime& now) {
   if (close_timed_out) return SessionFate::kEnds;
   // Without separate holds at the node, an own hold may block a try-lock at any time.
   const bool may_be_answered = has_late_waits_ || !session_.offers(wire::kSeparateHolds);
-  if (may_be_answered && session_.is_open() &&
-      saturating_add(silent_since(), kSilenceNs) > now.local_ns) {
+  if (may_be_answered && session_.is_open() && silent_from() > now.local_ns) {
     has_late_waits_ = false;
     outbox_.erase_if([&](const PendingOperation& pending) { return answer_here(pending, now); });
   }
@@ -143,13 +142,13 @@ void Cancels::give_up(Flight& flight, const LocalTime& now) {
   start_cancel(flight, now);
 }
 
-Nanoseconds Cancels::silent_since() const {
+Nanoseconds Cancels::silent_from() const {
   Nanoseconds since = opening_.is_active() && session_.is_open() ? session_.heard_local_ns : kNever;
   flights_.for_each([&](const Flight& flight) {
     if (!flight.is_unanswered()) return;
     since = std::min(since, std::max(flight.first_sent_ns, session_.heard_local_ns));
   });
-  return since;
+  return since == kNever ? kNever : saturating_add(since, session_.silence_ns());
 }
 
 }  // namespace driftlock::client

@@ -21,7 +21,7 @@ class Cancels {
   // Takes the answer to a cancel request.
   void settle(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   // Since when the node has been silent with a request unanswered; kNever if it is not.
-  [[nodiscard]] Nanoseconds silent_since() const;
+  [[nodiscard]] Nanoseconds silent_from() const;
 
  private:
   [[nodiscard]] bool answer_here(const PendingOperation& pending, const LocalTime& now);

@@ -16,9 +16,6 @@
 
 namespace driftlock::client {
 
-// A node counts as silent if a request is unanswered and nothing arrives for this long.
-inline constexpr Nanoseconds kSilenceNs = 40 * kMillisecond;
-
 struct SessionCounters {
   std::uint64_t sent = 0;
   std::uint64_t repeated = 0;  // records sent again
@@ -30,6 +27,20 @@ struct SessionCounters {
   std::uint64_t renewals_asked = 0;  // requests to renew from the node
   std::uint64_t advances = 0;        // locks granted early
   std::uint64_t advances_used = 0;   // of these, taken without asking
+
+  SessionCounters& operator+=(const SessionCounters& other) {
+    sent += other.sent;
+    repeated += other.repeated;
+    received += other.received;
+    rejected += other.rejected;
+    pauses += other.pauses;
+    sessions_lost += other.sessions_lost;
+    clock_steps += other.clock_steps;
+    renewals_asked += other.renewals_asked;
+    advances += other.advances;
+    advances_used += other.advances_used;
+    return *this;
+  }
 };
 
 inline constexpr Nanoseconds kElsewhereNs = 20 * kMillisecond;  // delay after a redirect
@@ -79,9 +90,18 @@ struct SessionContext {
                         options.retry_max_ns);
     }
     const Nanoseconds delay_ns = std::min(base << std::min(tries, 16U), options.retry_max_ns);
-    return jittered(options.may_resume() && node.measured() ? std::max(base, hurried(delay_ns))
-                                                            : delay_ns);
+    const bool hurries = options.may_resume() && node.measured();
+    return std::max(jittered(hurries ? std::max(base, hurried(delay_ns)) : delay_ns), answer_ns());
   }
+  // The time within which an answer comes if nothing is lost or queued.
+  [[nodiscard]] Nanoseconds answer_ns() const {
+    const NodeClock& node = lease.node_clock();
+    const Nanoseconds round_trip_ns =
+        node.measured() ? node.round_trip_ns() : assumed_round_trip_ns;
+    return std::min(round_trip_ns + round_trip_ns / 4, options.retry_max_ns);
+  }
+  // The node counts as silent if a request is unanswered and nothing arrives for this long.
+  [[nodiscard]] Nanoseconds silence_ns() const { return 40 * kMillisecond + answer_ns(); }
   // A suspended holder must be back soon after an outage, so its client backs off less.
   [[nodiscard]] Nanoseconds hurried(Nanoseconds delay_ns) const {
     if (!options.may_resume()) return delay_ns;
@@ -105,7 +125,8 @@ struct SessionContext {
   std::uint32_t epoch = 0;
   std::uint32_t features = 0;  // of the node
   Nanoseconds heard_local_ns = kLongAgo;
-  bool has_changed_term = false;  // so renewals state it
+  Nanoseconds assumed_round_trip_ns = 0;  // until one is measured
+  bool has_changed_term = false;          // so renewals state it
   std::uint32_t salt = 0;
   Nanoseconds salted_local_ns = kLongAgo;
 };

@@ -199,6 +199,13 @@ bool SessionCore::idle() const {
   });
 }
 
+bool SessionCore::is_unused() const {
+  return session_.outbox.empty() && locking_.held().empty() && !locking_.early().has_any() &&
+         !has_locks_to_pass_on() && !session_.flights.any([](const Flight& flight) {
+           return flight.record.op != wire::Op::kRenew;
+         });
+}
+
 void SessionCore::receive(std::span<const std::uint8_t> datagram, const LocalTime& now) {
   observe(now);
   if (datagram.size() < sizeof(wire::Header)) {
@@ -237,7 +244,7 @@ void SessionCore::receive_signed(std::span<const std::uint8_t> datagram, const w
   }
   ++session_.counters.received;
   hints_ = 0;
-  if (saturating_add(session_.heard_local_ns, kSilenceNs) <= now.local_ns)
+  if (saturating_add(session_.heard_local_ns, session_.silence_ns()) <= now.local_ns)
     session_.flights.ask_again(now.local_ns);
   session_.heard_local_ns = now.local_ns;
   if (session_.is_open()) opening_.stop();  // the session lives after all

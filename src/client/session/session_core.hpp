@@ -138,8 +138,11 @@ class SessionCore {
     session_.lease.know_map(version);
     locking_.extend_lease(now);
   }
-  // Since when the node has been silent with a request unanswered; kNever if it is not.
-  [[nodiscard]] Nanoseconds silent_since() const { return cancels_.silent_since(); }
+  // From when the node counts as silent unless it answers; kNever if no request is unanswered.
+  [[nodiscard]] Nanoseconds silent_from() const { return cancels_.silent_from(); }
+  void assume_round_trip(Nanoseconds round_trip_ns) {
+    session_.assumed_round_trip_ns = round_trip_ns;
+  }
   [[nodiscard]] Nanoseconds round_trip_ns() const {
     return session_.lease.node_clock().round_trip_ns();
   }
@@ -180,6 +183,8 @@ class SessionCore {
   [[nodiscard]] std::size_t locks_held() const { return locking_.held().size(); }
   [[nodiscard]] bool is_closed() const { return session_.phase == Phase::kIdle; }
   [[nodiscard]] bool idle() const;  // no request is unanswered
+  // It holds nothing, and has nothing under way but a renewal.
+  [[nodiscard]] bool is_unused() const;
   [[nodiscard]] std::uint64_t session_id() const { return session_.channel.session_id(); }
   [[nodiscard]] std::uint32_t epoch() const { return session_.epoch; }
   [[nodiscard]] Nanoseconds term_ns() const { return session_.lease.term_ns(); }

@@ -31,7 +31,9 @@ struct SessionOptions {
   Nanoseconds retry_max_ns = 500 * kMillisecond;
   Nanoseconds queued_repeat_ns = 250 * kMillisecond;  // in case the pushed grant was lost
   Nanoseconds pause_ns = 250 * kMillisecond;  // waking later than this is reported as a pause
-  bool encrypt = false;                       // refuse unencrypted sessions
+  Nanoseconds idle_ns =
+      60 * kSecond;      // a cluster node that is not used for this long loses its session
+  bool encrypt = false;  // refuse unencrypted sessions
   // Called before each open. It may change client_key and encrypt, so that a running program
   // follows its key file.
   std::function<void(SessionOptions&)> refresh_key;

@@ -206,6 +206,7 @@ void World::make_clients() {
     plan.session.slots = static_cast<std::uint8_t>(3 + random_.below(3));
     plan.session.term_ns = random_.spread(200 * kMillisecond, 3 * kSecond);
     plan.session.take_advances = options_.advances;
+    if ((options_.seed + i) % 2 == 0) plan.session.idle_ns = 200 * kMillisecond;
     plan.node_clock_is_set = sets_any_clock();
     if (options_.nodes > 1) {
       plan.servers.clear();

@@ -129,6 +129,9 @@ class Core:
     def holds_locks(self) -> bool:
         return bool(self._holds.by_token)
 
+    def holds_locks_at(self, link: Link) -> bool:
+        return bool(self._holds.loose or (link.session and self._holds.attachment_of(link.session).holds))
+
     def map_changed(self, former: SlotMap) -> None:
         slot_map = self.router.map
         self._holds.map_changed()

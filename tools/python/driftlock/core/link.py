@@ -12,6 +12,7 @@ from .outbox import Outbox
 from .session import Session
 
 SILENCE_NS = 400 * MS  # without an answer: the node may be gone
+_UNUSED_NS = 2000 * MS  # a short program keeps its first sessions
 _REFUSED_MIN_NS = 25 * MS
 _REFUSED_MAX_NS = 500 * MS
 
@@ -41,6 +42,7 @@ class Link:
         self._context, self.address, self._listener = context, address, listener
         self.session: Session | None = None
         self.wanted_until_ns = 0
+        self.needed_until_ns = context.now_ns + _UNUSED_NS  # then an idle session may close
         self.refusal = Status.OK  # of the last open
         self.awaited_life = 0  # a restarted single node waits for the session that this life had there
         self._last_opened = 0, 0  # the life and the epoch of the last session
@@ -52,11 +54,13 @@ class Link:
 
     def silent_from(self) -> int:
         """The local time from which the node counts as silent."""
-        return min((self.session.asked_ns if self.session else self._opening_since_ns) + SILENCE_NS, NEVER)
+        since_ns = self.session.asked_ns + self.session.round_trip_ns if self.session else self._opening_since_ns
+        return min(since_ns + SILENCE_NS, NEVER)
 
     def answers(self) -> bool:
         session = self.session
-        return session is not None and not session.is_doubted and self._context.now_ns < session.asked_ns + SILENCE_NS
+        return (session is not None and not session.is_doubted
+                and self._context.now_ns < session.asked_ns + session.round_trip_ns + SILENCE_NS)
 
     def is_busy(self) -> bool:
         return bool(self._outbox or (self.session and any(call.op != Op.RENEW for call in self.session.calls)))
@@ -83,6 +87,13 @@ class Link:
         self._is_closing, self._outbox, self._opening = True, Outbox(), None
         if self.session:
             self.session.close()
+
+    def leave(self) -> None:
+        """Sends the close once. If it is lost, the session's lease runs out."""
+        self.close()
+        if self.session:
+            self.session.send(self.address)
+            self._end(self.session)
 
     def check_lease(self) -> None:
         session = self.session

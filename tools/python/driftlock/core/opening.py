@@ -22,6 +22,7 @@ class Opened(NamedTuple):
     lease: Lease
     client_key: ClientKey
     life: int
+    round_trip_ns: int = 0
 
 
 class Opening:
@@ -66,7 +67,8 @@ class Opening:
         lease.extend(reply.lease_end_ns)
         aes_gcm = bool(reply.features & protocol.USES_AES_GCM)
         return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1]), aes_gcm) if self._share else key,
-                      header.epoch, lease, self._key, int.from_bytes(self._nonce[:8], "little"))
+                      header.epoch, lease, self._key, int.from_bytes(self._nonce[:8], "little"),
+                      self._context.now_ns - sent_ns)
 
     def _retry_encrypted(self) -> Status | None:
         try:

@@ -13,11 +13,15 @@ from .slot_map import SlotMap, map_of_one, parse_map
 _MAP_PAUSE_NS = 100 * MS  # between two requests for the map, unless a newer one is known to exist
 _SEARCH_NS = 100 * MS
 _WANTED_NS = 2000 * MS
+_IDLE_NS = 60_000 * MS  # a node that is not used for this long loses its session
 
 
 class MapListener(Listener, Protocol):
     def map_changed(self, former: SlotMap) -> None:
         """Router.map is a new one."""
+
+    def holds_locks_at(self, link: Link) -> bool:
+        """Or may, while locks are being reclaimed."""
 
 
 class Router:
@@ -30,6 +34,7 @@ class Router:
         self._fetch: tuple[Link, Call] | None = None
         self._fetched_ns = self._searched_ns = -NEVER
         self._turn = -1
+        self._idle_check_ns = 0
 
     def link_to(self, address: Endpoint) -> Link:
         if address not in self.links:
@@ -39,7 +44,11 @@ class Router:
     def owner_of(self, slot: int) -> Link | None:
         owner = self.map.owners[slot]
         self.wants_map |= owner is None
-        return self.link_to(owner) if owner else None
+        if owner is None:
+            return None
+        link = self.link_to(owner)
+        link.needed_until_ns = self._context.now_ns + _IDLE_NS
+        return link
 
     def silent_owner(self) -> Link | None:
         return next((link for link in self.links.values()
@@ -47,6 +56,8 @@ class Router:
 
     def step(self) -> int:
         """Returns when to call again. A link that falls silent wakes the core by its repeats."""
+        if self._context.now_ns >= self._idle_check_ns and self.map.version:
+            self._close_idle()
         if self._is_settled():
             return NEVER
         silent, answering = self.silent_owner(), [link for link in self.links.values() if link.answers()]
@@ -67,6 +78,26 @@ class Router:
             return self._fetched_ns + _MAP_PAUSE_NS
         self._ask_map(source, 0, b"")
         return NEVER
+
+    def _close_idle(self) -> None:
+        """Keeps the sessions in use, and at least two. Each client has its own order of spares."""
+        now_ns = self._context.now_ns
+        self._idle_check_ns = now_ns + _WANTED_NS // 2
+        kept = [node for node, link in self.links.items()
+                if now_ns < link.needed_until_ns or link.is_busy() or self._listener.holds_locks_at(link)]
+        if len(kept) == len(self.links) or not self.map.serving:
+            return
+        first = int.from_bytes(self._context.identity, "little") % len(self.map.serving)
+        owners = self.map.serving[first:] + self.map.serving[:first]
+        kept = kept or owners[:1]
+        if len({node[0] for node in kept}) == 1:
+            kept += ([node for node in owners if node[0] != kept[0][0]]
+                     or [node for node in owners if [node] != kept and len(kept) == 1])[:1]
+        for node in kept:
+            self.link_to(node).wanted_until_ns = now_ns + _WANTED_NS
+        if all(self.links[node].answers() for node in kept):
+            for node in [node for node in self.links if node not in kept]:
+                self.links.pop(node).leave()
 
     def _is_settled(self) -> bool:
         """Whether every owner has a link that answers and has the map that is here. This is the usual case."""

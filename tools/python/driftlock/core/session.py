@@ -36,6 +36,7 @@ class Session:
         self.is_doubted = False  # an unsigned error says that the node does not know the session
         self.is_shared = False  # a copy of this process has used the session, and keeps its locks
         self.asked_ns = NEVER  # of the first datagram since the last answer
+        self.round_trip_ns = min(opened.round_trip_ns, _LAST_RETRY_NS)
         self.renewed_ns = 0  # when the last successful renewal was first sent
         self.repairs = 0  # of holds; renewals report them
         self._sequences = [0] * opened.reply.slots
@@ -52,7 +53,7 @@ class Session:
             return None
 
     def start(self, call: Call, fields: Fields, slot: int) -> None:
-        call.slot, call.retry_ns, self.calls[call] = slot, _FIRST_RETRY_NS, None
+        call.slot, call.retry_ns, self.calls[call] = slot, max(_FIRST_RETRY_NS, 2 * self.round_trip_ns), None
         call.started_ns = self._context.now_ns
         if slot != NO_SLOT:
             call.sequence = self._sequences[slot] = (self._sequences[slot] + 1) % (1 << 32)
@@ -142,6 +143,8 @@ class Session:
         asked: list[Call] = []
         if header.kind == Kind.REPLY:
             (sent_ns, asked), self.asked_ns = self._sent.pop(header.nonce), NEVER
+            # It rises slowly, so that one pause of either side delays no repeat.
+            self.round_trip_ns = min(now_ns - sent_ns, self.round_trip_ns * 9 // 8 + MS, _LAST_RETRY_NS)
             self.lease.learn_clock(header, sent_ns, now_ns, wire.clock_steps(data))
         elif self.lease.was_set(header, now_ns, wire.clock_steps(data)):
             return  # the answer to the next repeat tells by how much
