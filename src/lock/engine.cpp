@@ -427,7 +427,6 @@ void Engine::follow_restart(Nanoseconds earlier_leases_end_ns,
                             std::unique_ptr<ReclaimWindow>& window) {
   authority_.ownership.follow_restart(earlier_leases_end_ns, window.get());
   if (window != nullptr) open_window(window);
-  authority_.roster.hurry();
 }
 
 void Engine::know_kept(const std::bitset<kSlotCount>& slots, Duties& duties) {
@@ -478,6 +477,8 @@ void Engine::update_gauges(const ClockReading& now) {
   const bool is_ready = now.tai.earliest > ready_after_ns &&
                         ownership.may_grant(now) == Status::kOk &&
                         (!ownership.awaits_kept() || ledger_.options.has_peers);
+  if (is_ready && out_.gauges.ready.read() == 0)
+    authority_.roster.hurry();  // its slots can be listed
   out_.gauges.ready.set(is_ready ? 1 : 0);
   expects_reclaims_ = !is_ready || now.tai.earliest <= ownership.earlier_leases_end();
 }

@@ -388,7 +388,7 @@ void Node::record_end() const {
   LeaseHorizon last;
   for (const auto& lcore : lcores_) last.raise(lcore->engine->leases_given(now));
   if (cluster_) last.raise_all(cluster_->horizon_of_peers());
-  leave_holds(last, now);
+  if (now.state != ClockState::kLost) leave_holds(horizon_->with_earlier(last, ClockNow(now)), now);
   const Result<bool> leaves_leases = horizon_->record_end(last);
   if (leaves_leases.ok() && !leaves_leases.value()) take_roster_files(life_->memory_stem());
   if (leaves_leases.ok()) return;

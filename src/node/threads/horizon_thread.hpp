@@ -34,6 +34,10 @@ class HorizonThread {
   void stop();
   // The horizon that is on the disk for all slots. Any thread.
   [[nodiscard]] SteadyInstant on_disk() const { return on_disk_.load(std::memory_order_relaxed); }
+  // After stop(): see HorizonPlan::with_earlier().
+  [[nodiscard]] LeaseHorizon with_earlier(const LeaseHorizon& given, const ClockNow& now) {
+    return plan_.with_earlier(given, now);
+  }
   // After stop(): the last record, with this incarnation's leases that may still run. Returns
   // whether any lease may.
   [[nodiscard]] Result<bool> record_end(const LeaseHorizon& given);

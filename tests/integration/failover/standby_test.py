@@ -40,12 +40,12 @@ def is_refused(client, name):
     return False
 
 
-def keep_locking(service, client, name):
+def keep_locking(service, client, names):
     over = threading.Event()
 
     def work():
         while not over.wait(0.01):
-            client.lock(name, wait=WAIT_S).release()
+            client.lock(next(names), wait=WAIT_S).release()
     thread = threading.Thread(target=work, daemon=True)
     thread.start()
     service.callback(thread.join, WAIT_S)
@@ -59,8 +59,8 @@ def only_the_dead_holders_lock_waits(service, strike):
     dead.wait_for("holding")
     busy = service.client(SERVERS, term=TERM_S)
     kept = busy.lock(kept_name, wait=WAIT_S)
-    keep_locking(service, busy, next(names))
-    until("the holder is quiet", lambda: service.ask(1, "cluster")["sessions_busy"] == 1)
+    keep_locking(service, busy, itertools.cycle(list(itertools.islice(names, 20))))
+    until("only the worker is busy", lambda: service.ask(1, "cluster")["sessions_busy"] == 1)
     dead.send_signal(signal.SIGKILL)
     strike()
     stranger = service.client("127.0.0.2:4780")

@@ -21,6 +21,7 @@ def case_restart(site):
         daemon.send_signal(signal.SIGKILL)
         daemon.wait()
     assert site.admin_socket.exists(), "a killed daemon leaves its socket"
+    first_horizon = int((site.folder / "state" / "life").read_text().split()[3])
     with site.daemon() as daemon:
         daemon.wait_for("^driftlockd ready")
         status = site.ask("status")
@@ -40,6 +41,7 @@ def case_restart(site):
                          f"admin.socket={site.folder}/other.sock") as second:
             assert second.wait() == 1 and "another driftlockd" in second.output, second.output
         second_token = token_of(said)
+        until("the first horizon has passed", lambda: site.ask("clock")["earliest_ns"] > first_horizon)
         lease_end = site.ask("holders")["locks"][0]["holders"][0]["lease_end_ns"]
         assert daemon.stop() == 0, daemon.output
     # After an orderly end, the leases themselves say how long to wait.
