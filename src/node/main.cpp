@@ -94,8 +94,8 @@ struct End {
 
 // Waits for the signal to end, and tells the service manager meanwhile that the lcores still turn.
 // Where one does not, nothing is told, and the manager ends us and starts another.
-End wait_for_end(int signals, const ServiceManager& manager, Node& node) {
-  const Nanoseconds every_ns = manager.watchdog_ns() / 3;
+End wait_for_end(int signals, Node& node) {
+  const Nanoseconds every_ns = service_watchdog_ns() / 3;
   constexpr int kSecondMs = 1000;
   using Clock = std::chrono::steady_clock;
   constexpr auto kClientsSentOn = std::chrono::seconds(60);  // to the machine that goes on
@@ -114,7 +114,7 @@ End wait_for_end(int signals, const ServiceManager& manager, Node& node) {
       if (info.ssi_signo != SIGHUP) return {static_cast<int>(info.ssi_signo), {}};
       static_cast<void>(node.reload_keys());  // the log has what was wrong
     }
-    if (node.has_turned()) manager.tell("WATCHDOG=1");
+    if (node.has_turned()) tell_service_manager("WATCHDOG=1");
     for (const Status& status : {node.watch_port(), node.check_past()}) {
       if (!status.ok())
         return {0, status.error().message + "; start the node again, as systemd does"};
@@ -127,7 +127,7 @@ End wait_for_end(int signals, const ServiceManager& manager, Node& node) {
     if (std::string trouble = node.why_ended(); !trouble.empty()) {
       if (ended_at == Clock::time_point{}) {
         ended_at = Clock::now();
-        manager.tell("STATUS=" + trouble);
+        tell_service_manager("STATUS=" + trouble);
       }
       if (Clock::now() - ended_at >= kClientsSentOn) return {0, std::move(trouble)};
     }
@@ -163,7 +163,6 @@ int serve(const Options& options, Node::Edited edited) {
   for (const std::string& warning : repeated_rules(options.namespaces.rules))
     log_line(LogLevel::kWarning, warning);
   const int signals = open_signals();
-  const ServiceManager manager;
   Result<std::unique_ptr<Node>> node = Node::start(options, std::move(edited));
   if (!node.ok()) {
     log_line(LogLevel::kError, "not started", {{"trouble", node.error().message}});
@@ -174,9 +173,10 @@ int serve(const Options& options, Node::Edited edited) {
   log_line(LogLevel::kInfo, "serving " + ready);
   std::printf("driftlockd ready: %s\n", ready.c_str());
   std::fflush(stdout);
-  manager.tell("READY=1\nSTATUS=serving " + ready);
-  const End end = wait_for_end(signals, manager, **node);
-  manager.tell(end.signal != 0 ? "STOPPING=1" : "STOPPING=1\nSTATUS=ending: " + end.trouble);
+  tell_service_manager("READY=1\nSTATUS=serving " + ready);
+  const End end = wait_for_end(signals, **node);
+  tell_service_manager(end.signal != 0 ? "STOPPING=1"
+                                       : "STOPPING=1\nSTATUS=ending: " + end.trouble);
   if (end.signal != 0) {
     log_line(LogLevel::kInfo, "ending", {{"signal", strsignal(end.signal)}});
   } else {
