@@ -28,6 +28,8 @@ from_packages() {
   build_rust 'path = "/usr/share/driftlock/rust"'
 }
 
+GO_MODULE=driftlock.example/driftlock.git/tools/go
+
 # In module mode. Debian's sources stand in for the module proxy.
 build_go_module() {
   local module
@@ -40,6 +42,14 @@ build_go_module() {
     go mod edit -replace "$module=./modules/$module"
   done
   GOPROXY=off go build -mod=mod -o bin/go turn.go
+  # The same program by `go get`, under the module's own path.
+  go mod edit -droprequire driftlock -dropreplace driftlock
+  sed -i "s|^\t\"driftlock\"|\t\"$GO_MODULE\"|" turn.go
+  export GOPRIVATE=driftlock.example GOPROXY=off GOFLAGS=-mod=mod GIT_CONFIG_COUNT=1 \
+    GIT_CONFIG_KEY_0="url.file://$repository.insteadOf" GIT_CONFIG_VALUE_0=https://driftlock.example/driftlock
+  go get "$GO_MODULE@HEAD"
+  go build -o bin/go turn.go
+  unset GIT_CONFIG_COUNT
 }
 
 from_git() {

@@ -52,6 +52,7 @@ def make_release(top, build, root):
     loaded = run(sys.executable, "-c", "from driftlock.binding import load; load(); print(*open('/proc/self/maps'))",
                  env={"PYTHONPATH": root.path / "packages/wheel"})
     assert "wheel/driftlock/lib/libdriftlock" in loaded and "libsodium" not in loaded, loaded
+    assert all(part in checked for part in ("-sources.jar: OK", "-javadoc.jar: OK", "driftlock-shedlock-")), checked
     assert ".jar: OK" in checked and ".pom: OK" in checked and ".tgz: OK" in checked, checked
     if shutil.which("micromamba"):
         check_released_libraries(top, build, output, portable)

@@ -48,7 +48,7 @@ def check_runtimes(top: pathlib.Path, release: pathlib.Path, work: pathlib.Path,
         run(*bundle, "--external:driftlock", f"--format={form}", f"--outfile={file}", cwd=work)
         assert "token " in run(*with_node, "node", work / file)
     (work / "First.java").write_text((top / "docs/java.md").read_text().split("```java\n")[1].split("```")[0])
-    print("Java:", run(*with_node, "java", "-cp", *release.glob("*.jar"), work / "First.java"), end="")
+    print("Java:", run(*with_node, "java", "-cp", *release.glob("driftlock-[0-9]*[0-9].jar"), work / "First.java"), end="")
 
 
 def check_released_libraries(top: pathlib.Path, build: pathlib.Path, release: pathlib.Path,
@@ -57,9 +57,9 @@ def check_released_libraries(top: pathlib.Path, build: pathlib.Path, release: pa
                                build / "tools/driftlock/driftlock", "dev", "--"]
     with tempfile.TemporaryDirectory() as folder:
         work = pathlib.Path(folder)
-        for ending in ("jar", "tgz", f"manylinux_2_28_{CPU}.whl", f"musllinux_1_2_{CPU}.whl"):
+        for ending in ("-[0-9]*[0-9].jar", "tgz", f"manylinux_2_28_{CPU}.whl", f"musllinux_1_2_{CPU}.whl"):
             [archive] = release.glob(f"*{ending}")
-            shutil.unpack_archive(archive, work / ending, "gztar" if ending == "tgz" else "zip")
+            shutil.unpack_archive(archive, work / archive.name, "gztar" if ending == "tgz" else "zip")
         loader = loaders(top, portable / "toolchain", work)
         places = sorted(each.parent for each in work.rglob("libdriftlock.so.1"))
         assert len(places) == 6, places

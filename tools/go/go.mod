@@ -1,4 +1,4 @@
-module driftlock
+module driftlock.example/driftlock.git/tools/go
 
 go 1.19
 

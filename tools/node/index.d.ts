@@ -159,3 +159,21 @@ export const locks: LockManager;
 export function reportUsage(name: string, used: number, limit: number): void;
 /** Tells the host's agent that the program makes progress, and will say so again within that time. */
 export function reportProgress(within?: number): void;
+
+export interface PrivateNode {
+  server: string;
+  keyFile: string;
+  /** A client of this node. */
+  locks: LockManager;
+  /** Takes a lock from its holders. They learn of the loss a moment later. */
+  loseLock(name: string, namespace?: number): Promise<void>;
+}
+
+/**
+ * Runs a node until a test of `node:test` ends. It needs the programs `driftlock` and `driftlockd`.
+ * The options are the node's, such as "lease.term_default_ms=1000".
+ */
+export function privateNode(
+  test: { after(end: () => Promise<void>): unknown },
+  ...options: string[]
+): Promise<PrivateNode>;

@@ -6,4 +6,7 @@ const { reportProgress, reportUsage } = require("./lib/reports.js");
 /** @type {import("./index.js").LockManager} */
 const locks = new LockManager();
 
-module.exports = { LockError, LockManager, locks, reportProgress, reportUsage };
+/** @type {typeof import("./index.js").privateNode} */
+const privateNode = (test, ...options) => require("./lib/testing.js").privateNode(test, ...options);
+
+module.exports = { LockError, LockManager, locks, privateNode, reportProgress, reportUsage };

@@ -1,2 +1,2 @@
 // The ES module shares its state with the CommonJS module.
-export { LockError, LockManager, locks, reportProgress, reportUsage } from "./index.js";
+export { LockError, LockManager, locks, privateNode, reportProgress, reportUsage } from "./index.js";

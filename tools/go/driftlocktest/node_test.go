@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"driftlock"
+	"driftlock/testnode"
 )
 
 func TestEachNodeIsPrivateAndEndsWithItsTest(t *testing.T) {
@@ -32,4 +33,19 @@ func TestEachNodeIsPrivateAndEndsWithItsTest(t *testing.T) {
 			t.Errorf("%s is left: %v", file, err)
 		}
 	}
+}
+
+func TestALockIsLostOnRequest(t *testing.T) {
+	node := testnode.Use(t)
+	client, err := driftlock.Connect(context.Background(), driftlock.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	lock, err := client.TryLock(context.Background(), "-job")
+	if err != nil {
+		t.Fatal(err)
+	}
+	node.LoseLock(0, "-job")
+	<-lock.Context().Done()
 }

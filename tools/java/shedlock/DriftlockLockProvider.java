@@ -9,7 +9,7 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 
-/** ShedLock's locks from driftlock. Copy this file into your project. */
+/** ShedLock's locks from driftlock. */
 public final class DriftlockLockProvider implements LockProvider {
   private final ScheduledLocks locks;
 

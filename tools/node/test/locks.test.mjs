@@ -9,7 +9,7 @@ import { setImmediate as turn, setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
-import { LockError, LockManager, locks, reportProgress, reportUsage } from "../index.mjs";
+import { LockError, LockManager, locks, privateNode, reportProgress, reportUsage } from "../index.mjs";
 
 const ENTRY = fileURLToPath(new URL("../index.js", import.meta.url));
 const run = promisify(execFile);
@@ -368,4 +368,14 @@ test("bad input names its cause", async () => {
   ]) {
     await assert.rejects(async () => call(), { name, message }, String(call));
   }
+});
+
+test("a private node has its own locks, and loses one on request", async (t) => {
+  const node = await privateNode(t, "lease.term_default_ms=2000");
+  const name = randomUUID();
+  await assert.rejects(node.locks.request(name, async (lock) => {
+    assert.ok(await isFree(name));
+    await Promise.all([once(lock.signal, "abort"), node.loseLock(name)]);
+    lock.signal.throwIfAborted();
+  }));
 });

@@ -1,8 +1,10 @@
 """A private node for a program's own tests. It needs the programs `driftlock` and `driftlockd`."""
 
 import contextlib
+import os
+import pathlib
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from .errors import DriftlockError
 
@@ -29,3 +31,16 @@ def private_node(*options: str) -> Iterator[dict[str, str]]:
         finally:
             with contextlib.suppress(BrokenPipeError):
                 process.stdin.write("\n")  # a forked child may keep the pipe open
+
+
+def lose_lock(name: str, namespace: int = 0, variables: Mapping[str, str] = os.environ) -> None:
+    """Takes a lock from its holders at a private node. They learn of the loss a moment later. `variables` are those of
+    private_node(); under the fixture `driftlock_node`, the environment has them."""
+    folder = pathlib.Path(variables.get("DRIFTLOCK_KEY_FILE", "")).parent
+    if not folder.name.startswith("driftlock-dev-"):
+        raise DriftlockError("lose_lock() acts only on a private node")
+    ended = subprocess.run(["driftlock", "--config", "/dev/null", "--admin", str(folder / "admin.sock"),
+                            f"--namespace={namespace}", "force-release", "--", name],
+                           capture_output=True, text=True, check=False)
+    if ended.returncode != 0:
+        raise DriftlockError((ended.stderr + ended.stdout).strip())
