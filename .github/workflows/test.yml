@@ -1,4 +1,4 @@
-# Runs tools/test for every change, and tools/test --all each night, in the Debian release that the tests are made for.
+# Runs the README's two commands for every change, and each long suite at night, on the Debian releases that the README names.
 name: test
 
 on:
@@ -18,14 +18,25 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
+    # A hosted job ends after six hours, so each long suite has a job of its own.
     timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 90 }}
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: ${{ fromJSON(github.event_name == 'schedule' && '["12"]' || '["12", "13"]') }}
+        suite: >-
+          ${{ fromJSON(github.event_name == 'schedule'
+          && '["model", "tidy", "variants", "sweeps", "mutations", "package", "upgrade", "scale", "chaos", "bench", "eval",
+          "runtimes", "systems", "kubernetes", "sanitize", "threads"]' || '[""]') }}
     container:
-      image: debian:12
+      image: debian:${{ matrix.debian }}
       # The tests make namespaces and control groups, attach BPF programs, and keep etcd's data in memory.
-      options: --privileged --init --shm-size=4g
+      # With control groups of version 2, only the host's root group can give controllers to a new group.
+      options: --privileged --init --shm-size=4g --cgroupns=host
     env:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 2G
+      SUITE: ${{ matrix.suite }}
     steps:
       - name: Install git
         run: |
@@ -38,11 +49,13 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: /var/cache/ccache
-          key: ccache-${{ github.sha }}
-          restore-keys: ccache-
-      - run: ./tools/test ${{ github.event_name == 'schedule' && '--all' || '' }}
+          key: ccache-${{ matrix.debian }}-${{ matrix.suite }}-${{ github.sha }}
+          restore-keys: ccache-${{ matrix.debian }}-
+      - if: matrix.suite == ''
+        run: ./tools/quickstart --once
+      - run: ./tools/test ${SUITE:+--suite "$SUITE"}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs-${{ matrix.debian }}-${{ matrix.suite }}
           path: build*/meson-logs

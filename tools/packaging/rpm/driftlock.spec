@@ -1,7 +1,12 @@
-# rpmbuild -tb driftlock-VERSION.tar.gz [--without daemon] [--without dpdk]
+# rpmbuild -tb driftlock-VERSION.tar.gz [--without daemon] [--without dpdk] [--without aes_gcm]
 # RHEL 9 needs the repositories CRB and EPEL. The Python client is a wheel.
 %bcond_without daemon
 %bcond_without dpdk
+%ifarch x86_64
+%bcond_without aes_gcm
+%else
+%bcond_with aes_gcm
+%endif
 %global daemon %{?with_daemon:enabled}%{!?with_daemon:disabled}
 %global fast_path %{?with_dpdk:%{daemon}}%{!?with_dpdk:disabled}
 
@@ -11,16 +16,22 @@ Release:        1%{?dist}
 Summary:        Distributed lock manager with leases and fencing tokens
 License:        Apache-2.0
 Source0:        driftlock-%{version}.tar.gz
+%if 0%{?rhel} == 9
+# RHEL 9 lacks these libraries. `spectool -g` fetches them, so that the build needs no network.
+Source1:        https://github.com/marzer/tomlplusplus/archive/v3.4.0/tomlplusplus-3.4.0.tar.gz
+Source2:        https://github.com/jupp0r/prometheus-cpp/archive/v1.3.0/prometheus-cpp-1.3.0.tar.gz
+%endif
 ExclusiveArch:  x86_64 aarch64
 
 %if 0%{?rhel} == 9
 BuildRequires:  gcc-toolset-14-gcc-c++ gcc-toolset-14-gcc-plugin-annobin
-# Meson fetches toml++ and prometheus-cpp.
-BuildRequires:  git-core
 %else
 BuildRequires:  gcc-c++ >= 12 pkgconfig(tomlplusplus) %{?with_daemon:pkgconfig(prometheus-cpp-core)}
 %endif
 BuildRequires:  meson >= 0.63 pkgconfig(libsodium) pkgconfig(libxxhash)
+%if %{with aes_gcm}
+BuildRequires:  intel-ipsec-mb-devel >= 1.0
+%endif
 %if %{with daemon}
 BuildRequires:  pkgconfig(CLI11) pkgconfig(spdlog) pkgconfig(libsystemd) pkgconfig(libcurl) pkgconfig(zlib)
 BuildRequires:  pkgconfig(nlohmann_json) pkgconfig(libmicrohttpd) pkgconfig(gnutls) pkgconfig(eigen3) >= 3.4
@@ -49,6 +60,13 @@ Headers, pkg-config and CMake files for programs that use libdriftlock.
 
 %prep
 %setup -q
+%if 0%{?rhel} == 9
+cd tools/dependencies/wraps
+mkdir tomlplusplus prometheus-cpp
+tar -xf %{SOURCE1} --strip-components=1 -C tomlplusplus
+tar -xf %{SOURCE2} --strip-components=1 -C prometheus-cpp
+cp -r packagefiles/prometheus-cpp/. prometheus-cpp
+%endif
 
 %build
 %if 0%{?rhel} == 9
@@ -56,6 +74,7 @@ Headers, pkg-config and CMake files for programs that use libdriftlock.
 %endif
 %{?set_build_flags}
 meson setup build --buildtype=plain --prefix=%{_prefix} --libdir=%{_libdir} --sbindir=%{_sbindir} \
+  --wrap-mode=nodownload -Daes_gcm=%{?with_aes_gcm:enabled}%{!?with_aes_gcm:disabled} \
   -Dauto_features=disabled -Ddaemon=%{daemon} -Ddpdk=%{fast_path} -Dbpf=%{fast_path}
 ninja -C build %{?_smp_mflags}
 
