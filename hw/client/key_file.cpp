@@ -252,6 +252,16 @@ bool is_given(const std::string& path, const struct stat& status) {
   return geteuid() != 0 || read_only;
 }
 
+std::string remedy_for_key_file(const std::string& path) {
+  if (access(path.c_str(), R_OK) == 0)
+    return check_secret_file(path).ok()
+               ? ". A key file has the text that `driftlock key add` or `driftlock keygen` prints"
+               : "";
+  if (errno == EACCES) return ". Name a key file that this user may read in DRIFTLOCK_KEY_FILE";
+  return ". A client needs a key: name its file in DRIFTLOCK_KEY_FILE. The operator makes one with "
+         "`driftlock key add`. To try driftlock without a service, run `driftlock dev`";
+}
+
 }  // namespace
 
 bool shares_group(const std::string& key_file, const std::string& socket) {
@@ -298,7 +308,7 @@ Result<std::vector<ClientKey>> load_key_file(const std::string& path) {
 
 Result<ClientKey> load_client_key(const std::string& path, std::optional<std::uint64_t> client_id) {
   Result<std::vector<ClientKey>> keys = load_key_file(path);
-  if (!keys.ok()) return keys.error();
+  if (!keys.ok()) return Error{keys.error().message + remedy_for_key_file(path)};
   if (!client_id) {
     if (keys->size() == 1) return keys->front();
     return Error{path + " has the keys of " + std::to_string(keys->size()) +

@@ -26,6 +26,8 @@ Result<ServerName> parse_server(const std::string& server) {
   ServerName name{server.substr(0, colon)};
   const std::string wrong = "server \"" + server + "\" is not HOST:PORT";
   if (name.host.empty()) return Error{wrong};
+  if (server.find("://") != std::string::npos)
+    return Error{wrong + ": leave out the scheme; clients use UDP, by default at port 4780"};
   if (name.host.find_first_of(":[]") != std::string::npos &&
       !(name.host.starts_with('[') && SocketAddress::parse(name.host))) {
     return Error{wrong + ": an IPv6 address is written as in [2001:db8::7]:4780"};
@@ -44,7 +46,8 @@ Result<std::vector<SocketAddress>> look_up(const ServerName& name) {
   wanted.ai_socktype = SOCK_DGRAM;
   addrinfo* found = nullptr;
   if (const int refused = getaddrinfo(name.host.c_str(), nullptr, &wanted, &found); refused != 0) {
-    return Error{"server \"" + name.host + "\" has no address: " + gai_strerror(refused)};
+    return Error{"server \"" + name.host + "\" has no address: " + gai_strerror(refused) +
+                 ". Correct the name in DRIFTLOCK_SERVER or in client.toml"};
   }
   std::vector<SocketAddress> addresses;
   for (const int family : {AF_INET, AF_INET6}) {

@@ -186,6 +186,12 @@ int main_with(int argc, char** argv) {
 }  // namespace
 }  // namespace driftlock::cli
 
+// `driftlock help run` means `driftlock run --help`.
 int main(int argc, char** argv) {
+  std::string help = "--help";
+  if (argc > 1 && std::string_view(argv[1]) == "help") {
+    std::rotate(argv + 1, argv + 2, argv + argc);
+    argv[argc - 1] = help.data();
+  }
   return driftlock::cli::main_with(argc, argv);
 }

@@ -8,6 +8,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import urllib.request
 
 from harness import key_entry, until
 from netns import Talker
@@ -43,17 +44,78 @@ def case_dev(service):
     assert run(*dev, "echo", "--json", "[a,b]", "--", "") == "--json [a,b] -- \n"
     assert "no.such" in run(*dev, "--set", "no.such=1", "true", code=125)
     assert "/absent" in run(*dev, "/absent", code=127)
-    assert "command" in run(*dev, code=2)
+    assert "HOME" in run(*dev, code=2, HOME="")
     waiting = service.spawn([*dev, "sh", "-c", "echo folder $DRIFTLOCK_CONFIG; exec sleep 100"])
     folder = pathlib.Path(waiting.wait_for("folder (.*)")[1]).parent
     assert waiting.stop() == 128 + signal.SIGTERM and not folder.exists()
 
 
+def case_dev_without_a_command(service):
+    home = service.folder / "a home"
+    home.mkdir()
+    os.environ.update(HOME=str(home), PATH="/usr/bin:/bin")
+    tokens = []
+    for _ in range(2):
+        dev = service.spawn([sys.argv[2], "dev"])
+        line = dev.wait_for(r"  (\. .*)\n")[1]
+        assert run("sh", "-c", line) == "it works\n"
+        urllib.request.urlopen(dev.wait_for(r"page: (\S+)")[1], timeout=30).close()
+        assert "another driftlockd" in run(sys.argv[2], "dev", code=125)
+        use = line.partition("&&")[0]
+        tokens.append(int(run("sh", "-c", f"{use} && driftlock run job -- printenv DRIFTLOCK_TOKEN")))
+        holder = service.spawn(["sh", "-c", f"{use} && exec driftlock lock job --term 50s"])
+        holder.wait_for("token")
+        holder.send_signal(signal.SIGKILL)
+        run("sh", "-c", f"{use} && driftlock run job --wait 40s -- true")  # the agent has freed it
+        assert "encrypt = true" in (home / ".driftlock-dev/client.key").read_text()
+        assert dev.stop() == 0, dev.output
+    assert tokens[0] < tokens[1]
+
+
+def case_first_errors_name_the_next_step(service):
+    service.start()
+    go(WORK, "build", "-o", WORK / "first_hour_holder", "./examples/holder")
+    programs = [[sys.argv[2], "lock"], *(python(library, HOLDS) for library in LIBRARIES),
+                [WORK / "first_hour_holder"], C_HOLDER]
+    open_to_all = service.write("open", key_entry())
+    os.chmod(open_to_all, 0o644)
+    os.environ.update(DRIFTLOCK_SERVER="127.0.0.1:4780", DRIFTLOCK_KEY_FILE=str(service.folder / "client"))
+    for variable, remedy in (
+            ("DRIFTLOCK_KEY_FILE=/absent", "A client needs a key: name its file in DRIFTLOCK_KEY_FILE"),
+            (f"DRIFTLOCK_KEY_FILE={service.write('text', 'a password')}", "A key file has the text that"),
+            (f"DRIFTLOCK_KEY_FILE={open_to_all}", "chmod 600"),
+            (f"DRIFTLOCK_KEY_FILE={service.write('wrong', key_entry(1, NEXT_KEY))}",
+             "UDP does not reach the node, or the node does not know this key. `driftlock status`"),
+            ("DRIFTLOCK_SERVER=127.0.0.1:9", "No node listens there"),
+            ("DRIFTLOCK_SERVER=http://127.0.0.1:9478", "leave out the scheme")):
+        for user in [service.enter_context(Talker(["env", variable, *each, "job"])) for each in programs]:
+            assert user.wait() != 0 and remedy in user.output, (variable, user.output)
+    assert "--hold-min" in run(sys.argv[2], "help", "run") and "dev" in run(sys.argv[2], "help")
+
+
+def case_doctor_judges_a_client_as_a_client(service):
+    def errors(*words, **variables):
+        ended = subprocess.run([sys.argv[2], "--json", "doctor", *words], capture_output=True, timeout=120,
+                               env=os.environ | variables)
+        return [each["check"] for each in json.loads(ended.stdout)["findings"] if each["level"] == "error"]
+    service.start()
+    assert errors() == [] and "keys" in errors("--node")
+    assert errors(DRIFTLOCK_KEY_FILE=str(service.folder / "client")) == []
+    assert errors(DRIFTLOCK_KEY_FILE=str(service.folder / "client"), DRIFTLOCK_SERVER="127.0.0.1:9") == ["client"]
+
+
 def case_test_helpers(service):
     test = service.write("test_jobs.py", "import driftlock\n" + "".join(
         f"def test_{number}(driftlock_node):\n    global lock\n    lock = driftlock.Client().lock('job')\n"
-        for number in (1, 2)))
-    assert "2 passed" in run("/usr/bin/python3", "-m", "pytest", "-p", "driftlock.pytest_plugin", test,
+        for number in (1, 2)) + """
+def test_loss(driftlock_node):
+    import time, driftlock.testing
+    lock = driftlock.Client().lock("-job")
+    driftlock.testing.lose_lock("-job")
+    while lock.still_held():
+        time.sleep(0.01)
+""")
+    assert "3 passed" in run("/usr/bin/python3", "-m", "pytest", "-p", "driftlock.pytest_plugin", test,
                              PATH=with_command_in_path(), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
     go(WORK, "test", "-count=1", "-tags", "node", "-exec", f"env PATH={with_command_in_path()}", "./driftlocktest")
 

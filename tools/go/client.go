@@ -69,10 +69,11 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {
 		return c, nil
 	}
+	why := c.whyUnanswered()
 	if c.stop(); ctx.Err() != nil {
-		return nil, fmt.Errorf("driftlock: %w (%s: %v)", ctx.Err(), config.Servers, c.whyUnanswered())
+		return nil, fmt.Errorf("driftlock: %w (%s: %v)", ctx.Err(), config.Servers, why)
 	}
-	return nil, fmt.Errorf("driftlock: %w", fmt.Errorf("%s: %w", config.Servers, c.whyUnanswered()))
+	return nil, fmt.Errorf("driftlock: %w", fmt.Errorf("%s: %w", config.Servers, why))
 }
 
 // Close releases all locks and ends all waits. After ErrNoAnswer the locks end with their leases.
@@ -132,6 +133,11 @@ func (c *Client) whyUnanswered() error {
 	for _, l := range c.core.router.links {
 		if l.refusal != nil && l.openingSinceNs != never {
 			return l.refusal
+		}
+	}
+	for _, p := range c.paths {
+		if p.isRefused && !c.core.isOpen() {
+			return portRefused{}
 		}
 	}
 	return ErrNoAnswer

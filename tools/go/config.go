@@ -111,6 +111,9 @@ func (c *Config) complete() (err error) {
 // resolve fails only if a server is malformed, or none has an address.
 func (c *Config) resolve(ctx context.Context) (found []netip.AddrPort, failure error) {
 	for _, server := range strings.Split(c.Servers, ",") {
+		if strings.Contains(server, "://") {
+			return nil, fmt.Errorf("server %q is not HOST:PORT: leave out the scheme; clients use UDP, by default at port 4780", server)
+		}
 		host, portText, err := net.SplitHostPort(strings.TrimSpace(server))
 		if err != nil {
 			host, portText = strings.Trim(server, " []"), "4780"
@@ -121,6 +124,9 @@ func (c *Config) resolve(ctx context.Context) (found []netip.AddrPort, failure e
 		}
 		var addresses []netip.Addr
 		addresses, failure = net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		if failure != nil {
+			failure = fmt.Errorf("%w. Correct the name in DRIFTLOCK_SERVER or in client.toml", failure)
+		}
 		for _, address := range addresses {
 			found = append(found, netip.AddrPortFrom(address.Unmap(), uint16(port)))
 		}

@@ -35,8 +35,25 @@ var (
 	// Deprecated: LockAll takes such a group too, and no call returns this error.
 	ErrSeveralNodes = errors.New("the locks are on several nodes: NameBeside gives names that stay together")
 	// ErrNoAnswer says that no node answered within Config.Timeout.
-	ErrNoAnswer = errors.New("no answer: is driftlockd running, may UDP pass, and does the node have this key?")
+	ErrNoAnswer = errors.New("no answer: UDP does not reach the node, or the node does not know this key. `driftlock status` " +
+		"at the node names the keys that it has refused")
 )
+
+// What to do about the errors that a new user meets first.
+const (
+	remedyNoKey = "A client needs a key: name its file in DRIFTLOCK_KEY_FILE. The operator makes one with " +
+		"`driftlock key add`. To try driftlock without a service, run `driftlock dev`"
+	remedyNotReadable = "Name a key file that this user may read in DRIFTLOCK_KEY_FILE"
+	remedyNotAKey     = "A key file has the text that `driftlock key add` or `driftlock keygen` prints"
+	remedyNoNode      = "No node listens there: start it, correct DRIFTLOCK_SERVER, or run `driftlock dev` to try " +
+		"driftlock without a service"
+)
+
+// portRefused is an ErrNoAnswer whose cause is known.
+type portRefused struct{}
+
+func (portRefused) Error() string { return "no answer: connection refused. " + remedyNoNode }
+func (portRefused) Unwrap() error { return ErrNoAnswer }
 
 var meanings = map[Status]string{
 	ErrBusy:         "another holder has the lock",

@@ -40,12 +40,17 @@ func (k clientKey) current(path string) clientKey {
 // loadKey reads the entry with this id; with 0, the only one.
 func loadKey(path string, id uint64) (clientKey, error) {
 	text, err := readText(path, 64)
-	if err != nil {
+	switch {
+	case os.IsNotExist(err):
+		return clientKey{}, fmt.Errorf("%w. %s", err, remedyNoKey)
+	case os.IsPermission(err):
+		return clientKey{}, fmt.Errorf("%w. %s", err, remedyNotReadable)
+	case err != nil:
 		return clientKey{}, err
 	}
 	key, err := parseKey(text, id)
 	if err != nil {
-		return key, fmt.Errorf("%s: %w", path, err)
+		return key, fmt.Errorf("%s: %w. %s", path, err, remedyNotAKey)
 	}
 	return key, checkSecretFile(path)
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"syscall"
 	"time"
 )
 
@@ -24,6 +25,7 @@ var mayPoll = os.Getenv("DRIFTLOCK_SPIN_US") != "0"
 type path struct {
 	socket, former *socket // the former one gets late answers; each may be nil
 	replaceNs      int64
+	isRefused      bool // the last news is an ICMP message that no program has the port
 }
 
 func (p *path) close() {
@@ -109,10 +111,13 @@ func (c *Client) receive(s *socket) {
 			return
 		} else if err == nil {
 			c.turn(func() {
+				s.path.isRefused = false
 				if isLent = c.take(s, n); isLent {
 					c.loan.sockets = append(c.loan.sockets, s)
 				}
 			})
+		} else if errors.Is(err, syscall.ECONNREFUSED) {
+			c.turn(func() { s.path.isRefused = true })
 		}
 	}
 }

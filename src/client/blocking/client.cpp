@@ -123,10 +123,15 @@ Status Client::wait_until_open() {
   if (hint_ == wire::Status::kBadVersion) {
     return Error{who + " speaks another version of the protocol"};
   }
+  if (transport_error_.ends_with(std::strerror(ECONNREFUSED))) {
+    return Error{who + ": " + transport_error_ +
+                 ". No node listens there: start it, correct DRIFTLOCK_SERVER, or run `driftlock "
+                 "dev` to try driftlock without a service"};
+  }
   if (!transport_error_.empty()) return Error{who + ": " + transport_error_};
   return Error{"no answer from " + who + " within " + seconds(limit_ns) +
-               ": is driftlockd running there, may UDP pass, and does it have the key of client " +
-               std::to_string(options_.session.client_id) + "?"};
+               ": UDP does not reach the node, or the node does not know this key. `driftlock "
+               "status` at the node names the keys that it has refused"};
 }
 
 Error Client::unanswered(const Completion& completion) const {
@@ -136,6 +141,8 @@ Error Client::unanswered(const Completion& completion) const {
   }
   if (options_.session.may_resume() && core_.is_refused_with(wire::Status::kBadVersion))
     return Error{"a node cannot resume locks: this client needs a newer node"};
+  if (core_.is_refused_with(wire::Status::kFull))
+    return Error{"a node has no room for another session: raise its limits.sessions_max"};
   const std::string reason = transport_error_.empty() ? "no answer" : transport_error_;
   return Error{reason + " from " + options_.node_name + " for " + seconds(completion.took_ns) +
                "; whether it has acted on the " + wire::to_string(completion.op) + " is not known" +

@@ -53,6 +53,13 @@ Site look(const DoctorSettings& settings) {
   return site;
 }
 
+// Nothing shows that the machine has a node, or that the user asks about one.
+bool is_client(const Site& site, const DoctorSettings& settings) {
+  const bool names_node = settings.as_node || settings.config != DoctorSettings().config ||
+                          !(settings.only + settings.interface + settings.etcd).empty();
+  return !names_node && !exists(settings.config) && !site.has_running_options;
+}
+
 json describe(const Finding& finding) {
   return {{"check", finding.check}, {"level", to_string(finding.level)},
           {"what", finding.what},   {"why", finding.why},
@@ -91,7 +98,9 @@ Findings to_do(const Findings& findings) {
 
 int doctor_command(const DoctorSettings& settings, bool as_json) {
   const Site site = look(settings);
-  const Findings findings = settings.selftest ? selftest(site) : examine(site, settings.only);
+  const Findings findings = settings.selftest           ? selftest(site)
+                            : is_client(site, settings) ? examine_client(site, settings.client)
+                                                        : examine(site, settings.only);
   const int code = exit_code(findings);
   if (as_json) {
     json list = json::array();
@@ -159,6 +168,7 @@ doctor::DoctorSettings& add_machine_options(CommandSyntax& line,
   line.runs([own, command](const Settings& common, const Report&) {
     if (common.admin != Settings().admin && !common.admin.starts_with(kRemoteAdmin))
       own->admin = common.admin;
+    own->client = common;
     return command(*own, common.json);
   });
   line.option("--node-config", own->config, "the node's options [/etc/driftlock/driftlockd.toml]");
@@ -174,6 +184,8 @@ void add_doctor_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command(
       "doctor", "what is wrong with this machine, why it matters, and what fixes it");
   auto& own = add_machine_options(line, doctor::doctor_command);
+  line.flag("--node", own.as_node,
+            "check it as a node's machine, even if no node runs or is configured here");
   line.flag("--selftest", own.selftest, "try the PTP clock and ptp4l instead, for 4 s");
 }
 

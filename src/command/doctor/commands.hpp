@@ -3,6 +3,9 @@
 
 #include <string>
 
+#include "src/command/doctor/finding.hpp"
+#include "src/command/settings.hpp"
+
 namespace driftlock::doctor {
 
 struct DoctorSettings {
@@ -13,7 +16,11 @@ struct DoctorSettings {
   std::string only;       // one check
   bool selftest = false;  // doctor: tries the clocks instead
   bool apply = false;     // setup
+  bool as_node = false;   // doctor: even if the machine has no node
+  cli::Settings client;
 };
+
+[[nodiscard]] Findings examine_client(const Site& site, const cli::Settings& settings);
 
 // 0: nothing wrong; 1: warnings; 2: errors.
 int doctor_command(const DoctorSettings& settings, bool json);

@@ -2,6 +2,7 @@
 dpdk_drivers = with_dpdk ? cpp.get_define('RTE_EAL_PMD_PATH', dependencies: dpdk_dep) : '""'
 doctor_lib = static_library('driftlock_doctor',
   'check_bpf.cpp',
+  'check_client.cpp',
   'check_clock.cpp',
   'check_configuration.cpp',
   'check_cpu.cpp',

@@ -3,6 +3,7 @@
 Only that thread touches the core. Other threads post work to it, so a signal handler's exception cannot interrupt a
 change of the core's state."""
 
+import errno
 import functools
 import logging
 import os
@@ -30,6 +31,10 @@ _LOG = logging.getLogger("driftlock")
 _POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
 _IDLE_NS = 1000 * MS
 _STALL_NS = 500 * MS
+_NO_NODE = ("No node listens there: start it, correct DRIFTLOCK_SERVER, or run `driftlock dev` to try driftlock "
+            "without a service")
+_SILENT = ("UDP does not reach the node, or the node does not know this key. `driftlock status` at the node names the"
+           " keys that it has refused")
 _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
              Status.DENIED: "it requires encryption, which needs the Python package `cryptography`, or libdriftlock",
              Status.BAD_VERSION: "it is too old to encrypt, or to resume locks: this client needs a newer node"}
@@ -228,7 +233,8 @@ class Driver:
         if refusal:
             why = _REFUSALS.get(refusal, f"it says {refusal.name.lower().replace('_', ' ')}")
         else:
-            why = (path and path.trouble) or "is the node up, and is the key one it knows?"
+            why = (path and path.trouble) or _SILENT
+            why += f". {_NO_NODE}" if why == os.strerror(errno.ECONNREFUSED) else ""
         return f"{node} opened no session: {why}"
 
     def _run(self) -> None:

@@ -11,6 +11,10 @@ from .errors import DriftlockError, WrongArgument
 _UNKNOWN_USER = 65534  # whom a container does not know
 _RESTRICTIONS = ("encrypt", "read", "write", "watch", "sessions_max", "locks_max", "acquires_per_second_max",
                  "operate")
+_NO_KEY = ("A client needs a key: name its file in DRIFTLOCK_KEY_FILE. The operator makes one with `driftlock key "
+           "add`. To try driftlock without a service, run `driftlock dev`")
+_NOT_READABLE = "Name a key file that this user may read in DRIFTLOCK_KEY_FILE"
+_NOT_A_KEY = "A key file has the text that `driftlock key add` or `driftlock keygen` prints"
 _SETTINGS = {"id", "name", "key", "former_key", "service", *_RESTRICTIONS}
 
 
@@ -94,7 +98,16 @@ def _read_clients(path: str) -> list[ClientKey]:
 
 def load_key(path: str | os.PathLike[str], name: str | None = None, client_id: int | None = None) -> ClientKey:
     """The client of that name or id, or the first one."""
-    for client in _read_clients(os.fspath(path)):
+    try:
+        clients = _read_clients(os.fspath(path))
+    except (FileNotFoundError, PermissionError) as error:
+        remedy = _NO_KEY if isinstance(error, FileNotFoundError) else _NOT_READABLE
+        raise type(error)(error.errno, f"{error.strerror}. {remedy}", error.filename) from None
+    except DriftlockError as error:
+        raise error if "chmod" in str(error) else type(error)(f"{error}. {_NOT_A_KEY}") from None
+    if not clients:
+        raise DriftlockError(f"{path}: no [[client]] in it. {_NOT_A_KEY}")
+    for client in clients:
         if name in (None, client.name) and client_id in (None, client.client_id):
             return client
     raise DriftlockError(f"{path}: no [[client]]" + (f" named {name!r}" if name else "")
