@@ -26,6 +26,8 @@ constexpr float kImminentSeconds = 10.0F;
 constexpr double kUnlikelySeconds = 11.0;
 constexpr float kFailingSeconds = 20.0F;
 constexpr double kBackOffSeconds = 3600.0;
+constexpr double kFullSeconds = 3.0;  // without a free descriptor
+constexpr double kFromStartSeconds = 10.0;
 constexpr double kStoppedSeconds = 10.0;
 
 Feature cause_of(std::size_t resource) {
@@ -86,7 +88,10 @@ RunWatch::RunWatch(const RunSigns& signs)
 void RunWatch::add(const RunSigns& signs, const ClientTrends& trends, const FeatureSet& features,
                    Experience& experience) {
   if (signs.usage.kernel.age() <= age_s()) return;  // late or repeated
-  if (lock_ == 0 && signs.lock == last_.lock) lock_ = signs.lock;
+  if (lock_ == 0 && signs.lock != 0 && signs.lock == last_.lock) {
+    lock_ = signs.lock;
+    warning_.reset();  // it knew of no earlier run under that lock
+  }
   const bool has_run = signs.usage.kernel.processor_ms != last_.usage.kernel.processor_ms;
   const bool holds_anew = signs.holds == 0 || last_.holds == 0 || signs.lock != last_.lock;
   last_ = signs;
@@ -157,7 +162,8 @@ std::optional<Warning> RunWatch::follow(std::size_t resource, Experience& experi
     followed.limit = amount.limit;
   }
   followed.trend.add(amount.share(), age_s());
-  std::optional<Warning> warning = judge(resource, experience);
+  std::optional<Warning> warning = judge_refusals(resource, experience.runs);
+  if (!warning) warning = judge(resource, experience);
   if (!warning) {
     if (!followed.is_near) followed.warned_s = 0.0;
     return warning;
@@ -207,6 +213,29 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
   warning.is_suspect = !warning.backs_off || warning.amount.share() >= kExhaustedShare;
   // Last, since the failures of other programs must neither alert nor stop this one.
   forecast.probability = experience.forecasts.calibrated(forecast);
+  return warning;
+}
+
+// The kernel counts no failed opens, but each fails while the table is full.
+std::optional<Warning> RunWatch::judge_refusals(std::size_t resource, const RunMemory& memory) {
+  Followed& followed = followed_[resource];
+  Warning warning = about(resource);
+  const bool is_full =
+      warning.cause == Feature::kDescriptors && warning.amount.share() >= kExhaustedShare;
+  if (!is_full && (resource >= kKernelResources || !warning.amount.is_refused())) {
+    followed.had_room_s = age_s();
+    return std::nullopt;
+  }
+  if (is_full && (followed.had_room_s == 0.0 || age_s() - followed.had_room_s < kFullSeconds))
+    return std::nullopt;
+  warning.forecast->probability = 1.0F;
+  warning.is_suspect = true;
+  // If a fresh run fails at once too, no restart helps.
+  const RunRecord record = for_any_resource(record_of(warning), last_.program, lock_);
+  const Precedents precedents = memory.precedents(record);
+  warning.backs_off = followed.had_room_s < kFromStartSeconds && !was_asked_ &&
+                      (precedents.stepped_down || precedents.exhausted != 0);
+  warning.is_failing = !warning.backs_off;
   return warning;
 }
 

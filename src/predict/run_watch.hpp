@@ -4,8 +4,8 @@
 // A warning costs little, but a step-down costs a restart. So the evidence is graded:
 //   suspect   the limit is seconds away, or a failure is more likely than not
 //   failing   a failure is likely and near; the run is asked to step down
-// Invariant: after a step-down, the next run is left alone in its first hour. How that run ends
-// shows whether the step-down was right.
+// Invariant: after a step-down, no forecast stops the next run in its first hour. How that run ends
+// shows whether the step-down was right. A failure that has arrived stops it all the same.
 #pragma once
 
 #include <array>
@@ -73,6 +73,7 @@ class RunWatch {
     float limit = 0.0F;                  // when the trend began
     double warned_s = 0.0;               // the age at which the current warning began; 0: none
     double exhausted_s = 0.0;            // the age at which it reached the limit; 0: it has not
+    double had_room_s = 0.0;             // the last age at which nothing was refused; 0: never
     bool is_near = false;                // the trend allows a failure within seconds
   };
 
@@ -81,6 +82,8 @@ class RunWatch {
   [[nodiscard]] Warning about(std::size_t resource) const;
   [[nodiscard]] std::optional<Warning> follow(std::size_t resource, Experience& experience);
   [[nodiscard]] std::optional<Warning> judge(std::size_t resource, const Experience& experience);
+  [[nodiscard]] std::optional<Warning> judge_refusals(std::size_t resource,
+                                                      const RunMemory& memory);
   [[nodiscard]] std::optional<Warning> judge_progress(const RunMemory& memory) const;
   [[nodiscard]] std::optional<Warning> judge_starvation(const ClientTrends& trends,
                                                         const RunMemory& memory) const;

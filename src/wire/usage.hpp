@@ -32,6 +32,11 @@ struct Amount {
     const float ratio = limit > 0.0F ? used / limit : 0.0F;
     return ratio > 0.0F ? std::min(ratio, 1.0F) : 0.0F;
   }
+  // The kernel has lately killed processes, or refused forks, at this limit. On the wire that is a
+  // use just above the limit, which an earlier node reads as full.
+  [[nodiscard]] bool is_refused() const { return limit > 0.0F && used == limit * kRefusedShare; }
+  void set_refused() { used = limit * kRefusedShare; }
+  static constexpr float kRefusedShare = 1.0F + 1.0F / 4096;
 };
 
 struct ResourceName {

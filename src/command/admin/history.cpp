@@ -144,9 +144,10 @@ class HistoryText {
   [[nodiscard]] std::string ending(const json& hold) const {
     if (!hold.contains("ended")) return "still held";
     const json ended = member(hold, "ended");
-    std::string reason = hold.contains("reason") ? " (" + shown(hold, "reason") + ")" : "";
+    std::string reason = hold.contains("reason") ? shown(hold, "reason") : "";
     std::ranges::replace(reason, '_', ' ');
-    const std::string state = text(hold, "state") + reason;
+    if (hold.contains("cause")) reason += ": " + shown(hold, "cause");
+    const std::string state = text(hold, "state") + (reason.empty() ? "" : " (" + reason + ")");
     const Nanoseconds length_ns =
         std::max<Nanoseconds>(middle_of(ended) - middle_of(member(hold, "began")), 0);
     const char* format = length_ns < 3600 * kSecond ? "%T" : "%F %T";

@@ -63,12 +63,6 @@ Amount first_version_memory(const std::string& folder, std::uint64_t swap_bytes)
   return {static_cast<float>(used), static_cast<float>(limit)};
 }
 
-Amount tasks_in(const std::string& folder) {
-  const std::uint64_t limit = number_in(folder + "/pids.max");
-  if (limit == 0) return {};
-  return {static_cast<float>(number_in(folder + "/pids.current")), static_cast<float>(limit)};
-}
-
 // Adds what a group and each of its parents limit, in that order.
 void add_limits(const GroupSigns& group, GroupSigns& signs) {
   const auto note_fuller = [](Amount& kept, const Amount& other) {
@@ -92,15 +86,34 @@ void add_limits(const GroupSigns& group, GroupSigns& signs) {
 
 }  // namespace
 
+void ControlGroups::Refusals::follow(std::uint64_t count, Nanoseconds now_ns, Amount& amount) {
+  const std::uint64_t fresh = count - std::min(count, count_.value_or(count));
+  count_ = count;
+  if (fresh > 1 || (fresh == 1 && now_ns < saturating_add(last_ns_, 60 * kSecond)))
+    marked_until_ns_ = now_ns + 5 * kSecond;
+  if (fresh != 0) last_ns_ = now_ns;
+  if (now_ns < marked_until_ns_) amount.set_refused();
+}
+
 std::uint16_t ControlGroups::ControlGroup::share_of_time(std::size_t total, std::uint64_t now_us) {
   const std::uint64_t before_us = std::min(std::exchange(totals_us[total], now_us), now_us);
   return share_of(now_us - before_us, span_ns / kMicrosecond);
 }
 
+void ControlGroups::ControlGroup::read_tasks(const std::string& folder) {
+  const std::uint64_t limit = number_in(folder + "/pids.max");
+  if (limit == 0) return;
+  signs.tasks = {static_cast<float>(number_in(folder + "/pids.current")),
+                 static_cast<float>(limit)};
+  task_refusals.follow(sum_in(folder + "/pids.events", {"max "}), read_ns, signs.tasks);
+}
+
 void ControlGroups::ControlGroup::read_unified(const std::string& folder,
                                                std::uint64_t swap_bytes) {
   signs.memory = unified_memory(folder, swap_bytes);
-  signs.tasks = tasks_in(folder);
+  if (signs.memory.limit != 0.0F)
+    memory_refusals.follow(sum_in(folder + "/memory.events", {"oom_kill "}), read_ns, signs.memory);
+  read_tasks(folder);
   HostSigns& host = signs.host;
   const std::string quota = read_kernel_file(folder + "/cpu.max");  // "QUOTA PERIOD"
   host.processor_limit =
@@ -118,8 +131,11 @@ void ControlGroups::ControlGroup::read_first_version(std::string_view controller
                                                      std::uint64_t swap_bytes) {
   if (controller == "memory") {
     signs.memory = first_version_memory(folder, swap_bytes);
+    if (signs.memory.limit != 0.0F)
+      memory_refusals.follow(sum_in(folder + "/memory.oom_control", {"oom_kill "}), read_ns,
+                             signs.memory);
   } else if (controller == "pids") {
-    signs.tasks = tasks_in(folder);
+    read_tasks(folder);
   } else if (controller == "freezer") {
     if (read_kernel_file(folder + "/freezer.state").starts_with("FROZEN"))
       signs.host.state = HostSigns::kFrozen;
@@ -140,7 +156,9 @@ void ControlGroups::begin_round(Nanoseconds now_ns, std::uint64_t swap_bytes) {
 const GroupSigns& ControlGroups::read(std::string_view controller, const std::string& folder) {
   ControlGroup& group = groups_[{std::string(controller), folder}];
   if (group.read_ns != round_ns_) {
-    group = {{}, round_ns_, group.read_ns == 0 ? 0 : round_ns_ - group.read_ns, group.totals_us};
+    group.signs = {};
+    group.span_ns = group.read_ns == 0 ? 0 : round_ns_ - group.read_ns;
+    group.read_ns = round_ns_;
     controller.empty() ? group.read_unified(folder, swap_bytes_)
                        : group.read_first_version(controller, folder, swap_bytes_);
   }

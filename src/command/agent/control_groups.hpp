@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -33,14 +34,28 @@ class ControlGroups {
   [[nodiscard]] GroupSigns signs_of(std::string_view membership);
 
  private:
+  // Follows a counter of kills or failed forks. A single one may be one job's own fault.
+  class Refusals {
+   public:
+    // Marks `amount` for some seconds after each refusal that follows another within a minute.
+    void follow(std::uint64_t count, Nanoseconds now_ns, Amount& amount);
+
+   private:
+    std::optional<std::uint64_t> count_;
+    Nanoseconds last_ns_ = kLongAgo;
+    Nanoseconds marked_until_ns_ = kLongAgo;
+  };
   struct ControlGroup {
     GroupSigns signs;
     Nanoseconds read_ns = 0;
     Nanoseconds span_ns = 0;                   // since the reading before; 0 at the first
     std::array<std::uint64_t, 4> totals_us{};  // throttled; stalled by memory, I/O, processor
+    Refusals memory_refusals{};
+    Refusals task_refusals{};
 
     // The share of the span by which a total has grown.
     [[nodiscard]] std::uint16_t share_of_time(std::size_t total, std::uint64_t now_us);
+    void read_tasks(const std::string& folder);
     void read_unified(const std::string& folder, std::uint64_t swap_bytes);
     void read_first_version(std::string_view controller, const std::string& folder,
                             std::uint64_t swap_bytes);

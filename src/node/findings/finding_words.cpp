@@ -140,6 +140,11 @@ std::string difference_words(const Difference& difference) {
          trait_words(difference.trait, difference.usual);
 }
 
+std::string failure_words(ClientScore score) {
+  score.cause = score.warning.value().cause;
+  return cause_words(score, static_cast<Nanoseconds>(score.warning->lasted_s) * kSecond);
+}
+
 std::string cause_words(const ClientScore& score, Nanoseconds for_ns) {
   if (score.cause == Feature::kSilence)
     return "silent for " + duration_words(for_ns) + if_stopped(score.host);

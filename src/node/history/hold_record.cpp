@@ -3,6 +3,7 @@
 #include <type_traits>
 
 #include "src/cluster/records/bytes.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 namespace {
@@ -79,6 +80,16 @@ struct ExcerptReader {
 
 bool HoldRecord::has_travelled() const {
   return !has_grant || step == HoldStep::kMoved || arrived_ns != instant_of(began);
+}
+
+std::string_view HoldRecord::cause() const {
+  return step == HoldStep::kSteppedDown ? ClientDescription::value_in(owner->description, "cause")
+                                        : "";
+}
+
+void HoldRecord::set_cause(const std::string& words) {
+  owner = std::make_shared<HoldOwner>(*owner);
+  owner->description += "\ncause=" + words;
 }
 
 void HoldRecord::inherit(const HoldRecord& other) {

@@ -36,6 +36,10 @@ struct HoldRecord {
   Nanoseconds arrived_ns = 0;     // at this node
   std::shared_ptr<HoldOwner> owner;
 
+  // Why its holder was asked to step down. It is a last line of the owner's description, which
+  // earlier releases pass on and do not show.
+  [[nodiscard]] std::string_view cause() const;
+  void set_cause(const std::string& words);
   // Takes over what another record of the same hold knows about its beginning.
   void inherit(const HoldRecord& other);
   // Whether the hold came from another node or incarnation, or went to one.

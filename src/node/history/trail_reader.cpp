@@ -55,6 +55,13 @@ std::span<const HoldEvent> TrailReader::read() {
   return events_;
 }
 
+HoldRecord TrailReader::record(const HoldEvent& event) const {
+  HoldRecord hold = record_of(event, owners_.at(event.session_id).owner);
+  if (hold.step == HoldStep::kSteppedDown)
+    hold.set_cause(lcore_.step_down_causes.of(event.session_id));
+  return hold;
+}
+
 // The node repeats its request once a second. A much later release has another reason.
 void TrailReader::find_step_downs() {
   constexpr Nanoseconds kRecentNs = 10 * kSecond;

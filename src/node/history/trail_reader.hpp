@@ -15,9 +15,7 @@ class TrailReader {
 
   // The beginnings and ends since the last call. They are valid until the next.
   [[nodiscard]] std::span<const HoldEvent> read();
-  [[nodiscard]] HoldRecord record(const HoldEvent& event) const {
-    return record_of(event, owners_.at(event.session_id).owner);
-  }
+  [[nodiscard]] HoldRecord record(const HoldEvent& event) const;
   // Whether the lcore has dropped events since the last call.
   [[nodiscard]] bool take_loss();
   // Removes the holds that the lcore's table has.

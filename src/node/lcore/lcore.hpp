@@ -11,6 +11,7 @@
 #include "src/lock/engine.hpp"
 #include "src/lock/failover/ownership.hpp"
 #include "src/node/lcore/shard.hpp"
+#include "src/node/lcore/step_down_causes.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/speculator.hpp"
 #include "src/wire/keyring.hpp"
@@ -25,6 +26,7 @@ struct Lcore {
   std::unique_ptr<Engine> engine;
   std::unique_ptr<Duties> duties;          // null until the node has joined
   std::unique_ptr<ProfileTable> profiles;  // null: profiling is off
+  StepDownCauses step_down_causes;
   FastPathCounters counters;
   RefusedOpens refused{64};  // shared with the main thread
   std::unique_ptr<Shard> shard;

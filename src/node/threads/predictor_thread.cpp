@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "src/node/findings/finding_words.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -180,8 +181,13 @@ void PredictorThread::score() {
         });
     if (recorder_) recorder_->write(predictor_->samples());
     found.worst = worst_of(predictor_->scores());
-    for (std::size_t i = 0; i < policies_.size(); ++i)
+    for (std::size_t i = 0; i < policies_.size(); ++i) {
+      for (const ClientScore& each : predictor_->scores_of(i)) {
+        if (each.is_failing && each.warning)
+          lcores_[i]->step_down_causes.note(each.session_id, failure_words(each));
+      }
       policies_[i].take_failing(predictor_->scores_of(i));
+    }
     // With half of all clients suspect, the node is: nobody is asked for it.
     for (std::size_t i = 0; !found.predictor.self_suspect && i < policies_.size(); ++i) {
       policies_[i].take_scores(predictor_->scores_of(i));
@@ -234,7 +240,7 @@ void PredictorThread::look() {
     while (shard.next_outcome(outcome)) {
       policy.take_outcome(outcome, now_ns);
       if (outcome.kind == OrderKind::kStepDown && outcome.result == OrderResult::kDone)
-        note_step_down(outcome.session_id);
+        note_step_down(outcome.session_id, *lcores_[i]);
     }
     policy.turn(*lcores_[i]->profiles, now_ns,
                 [&shard](const SessionOrder& order) { return shard.order(order); });
@@ -246,10 +252,11 @@ void PredictorThread::look() {
   report_.renewal = sum;
 }
 
-void PredictorThread::note_step_down(std::uint64_t session_id) {
+void PredictorThread::note_step_down(std::uint64_t session_id, const Lcore& lcore) {
   if (std::exchange(last_asked_to_step_down_, session_id) != session_id) {
     log_line(LogLevel::kInfo, "a holder is asked to step down",
-             {{"session", std::to_string(session_id)}});
+             {{"session", std::to_string(session_id)},
+              {"cause", lcore.step_down_causes.of(session_id)}});
   }
   const std::lock_guard lock(runs_mutex_);
   predictor_->note_step_down(session_id);

@@ -74,7 +74,7 @@ class PredictorThread {
   void survey();
   void look();
   void follow(PredictionMode wanted);
-  void note_step_down(std::uint64_t session_id);
+  void note_step_down(std::uint64_t session_id, const Lcore& lcore);
   static void log_records(RenewalPolicy& policy);
   [[nodiscard]] std::vector<PathLatency> paths_of(const std::vector<ProbeClient>& clients) const;
 

@@ -67,6 +67,26 @@ TEST_F(ControlGroupFiles, EachLimitOfAGroupAndItsParentsCountsWithoutCaches) {
   EXPECT_EQ(signs.host.state, HostSigns::kFrozen);
 }
 
+TEST_F(ControlGroupFiles, RepeatedKillsAndFailedForksAreReportedForAWhile) {
+  write("job/memory.max", "1000\n");
+  write("job/pids.max", "50\n");
+  ControlGroups groups = mounted("/", kUnified);
+  const auto at = [&](int second, int kills, int forks) {
+    write("job/memory.events",
+          ("max 900\noom_kill " + std::to_string(kills) + "\noom_group_kill 0\n").c_str());
+    write("job/pids.events", ("max " + std::to_string(forks) + "\n").c_str());
+    groups.begin_round(second * kSecond, 0);
+    const GroupSigns signs = groups.signs_of("0::/job\n");
+    return std::pair(signs.memory.is_refused(), signs.tasks.is_refused());
+  };
+  EXPECT_EQ(at(2, 7, 7), std::pair(false, false)) << "those are of an earlier time";
+  EXPECT_EQ(at(3, 8, 7), std::pair(false, false));
+  EXPECT_EQ(at(20, 9, 7), std::pair(true, false));
+  EXPECT_EQ(at(22, 9, 12), std::pair(true, true));
+  EXPECT_EQ(at(30, 9, 12), std::pair(false, false));
+  EXPECT_EQ(at(100, 10, 12), std::pair(false, false));
+}
+
 TEST_F(ControlGroupFiles, TheSwapSpaceThatAGroupMayUseAddsToItsLimit) {
   write("a/memory.max", "1000\n");
   write("a/memory.stat", "anon 990\n");

@@ -46,8 +46,9 @@ class Runs : public ::testing::Test {
       sample.at_ns = now_ns_ += kSecond;
       sample.run.usage.kernel.set_age(at);
       course(at, sample);
-      if (std::ranges::any_of(sample.run.usage.kernel.amounts,
-                              [](const Amount& each) { return each.used > each.limit; })) {
+      if (std::ranges::any_of(sample.run.usage.kernel.amounts, [](const Amount& each) {
+            return each.used > each.limit && !each.is_refused();
+          })) {
         story.failed = at;
         predictor_->note_failure(sample.run.client_life);
         break;
@@ -134,6 +135,34 @@ TEST_F(Runs, ASuccessorThatHasRunOutAndLivesOnAlerts) {
   const Story second = lead(400, limps);
   EXPECT_EQ(std::pair(second.named, second.stepped_down), std::pair(100, 0));
   EXPECT_GT(second.alerted, 0);
+}
+
+Course is_refused_from(int second) {
+  return [=](int at, ClientSample& sample) {
+    uses([](int) { return 0.3; })(at, sample);
+    if (at >= second) sample.run.usage.kernel[Resource::kMemory].set_refused();
+  };
+}
+
+TEST_F(Runs, AFailureThatHasArrivedStopsEveryRun) {
+  ASSERT_GT(lead(300, fills(1.1, 220)).stepped_down, 0);
+  for (int run = 0; run < 3; ++run) EXPECT_EQ(lead(100, is_refused_from(40)).stepped_down, 40);
+}
+
+TEST_F(Runs, IfFreshRunsFailAtOnceTheLeaderStaysAndAlerts) {
+  EXPECT_GT(lead(100, is_refused_from(4)).stepped_down, 0);
+  const Story next = lead(100, is_refused_from(4));
+  EXPECT_EQ(next.stepped_down, 0);
+  EXPECT_GT(next.alerted, 0);
+}
+
+TEST_F(Runs, ALeaderThatJumpsToItsLastDescriptorStepsDownUnlessItRecovers) {
+  EXPECT_EQ(lead(100, uses([](int at) { return at == 40 ? 1.0 : 0.1; }, Resource::kDescriptors))
+                .stepped_down,
+            0);
+  EXPECT_EQ(lead(100, uses([](int at) { return at < 40 ? 0.1 : 1.0; }, Resource::kDescriptors))
+                .stepped_down,
+            42);
 }
 
 TEST_F(Runs, TwoFailuresInARowOutweighAHealthyPast) {
