@@ -1,5 +1,7 @@
 #include "src/client/blocking/client.hpp"
 
+#include <cerrno>
+#include <cstring>
 #include <utility>
 #include <vector>
 
