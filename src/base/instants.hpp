@@ -1,14 +1,34 @@
 // Instants of the node's clocks, as types that cannot be mixed with each other or with a Duration.
 #pragma once
 
-#include <chrono>
 #include <compare>
 
 #include "src/base/time.hpp"
 
 namespace driftlock {
 
-using Duration = std::chrono::nanoseconds;
+// The pure modules may not include <chrono>, which has the system's clocks. Its durations convert.
+class Duration {
+ public:
+  constexpr Duration() = default;
+  explicit constexpr Duration(Nanoseconds ns) : ns_(ns) {}
+  template <typename Standard, typename Period = typename Standard::period>
+  constexpr Duration(Standard time)  // NOLINT(google-explicit-constructor): it loses nothing
+      : ns_(time.count() * (kSecond * Period::num / Period::den)) {}
+
+  [[nodiscard]] static constexpr Duration zero() { return {}; }
+  [[nodiscard]] constexpr Nanoseconds count() const { return ns_; }
+
+  friend constexpr Duration operator-(Duration time) { return Duration(-time.ns_); }
+  friend constexpr Duration operator+(Duration a, Duration b) { return Duration(a.ns_ + b.ns_); }
+  friend constexpr Duration operator-(Duration a, Duration b) { return a + -b; }
+  friend constexpr Duration operator*(Duration time, int by) { return Duration(time.ns_ * by); }
+  friend constexpr Duration operator/(Duration time, int by) { return Duration(time.ns_ / by); }
+  friend constexpr auto operator<=>(Duration, Duration) = default;
+
+ private:
+  Nanoseconds ns_ = 0;
+};
 
 // Its sums saturate, and never() and long_ago() stay what they are.
 template <typename Clock>

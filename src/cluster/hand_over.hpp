@@ -25,7 +25,7 @@ namespace driftlock::cluster {
 
 class HolderSender {
  public:
-  explicit HolderSender(Duration term = std::chrono::seconds(5)) : pace_(term) {}
+  explicit HolderSender(Duration term = Duration(5 * kSecond)) : pace_(term) {}
 
   void begin(const MoveOrder& order, const Member& member, const ClockReading& now);
   // True until the last receiver serves its slots. Another hand-over would leave too many slots

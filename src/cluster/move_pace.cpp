@@ -30,7 +30,8 @@ void MovePace::hear(std::uint64_t reclaims, SteadyInstant now) {
   progress_at_ = now;
   if (waits(now)) return;
   // A client that renews on time has two thirds of its term left.
-  const double growth = std::min(4.0, 0.4 * term_ / std::max(now - began_at_, Duration(1)));
+  const auto took_ns = static_cast<double>(std::max(now - began_at_, Duration(1)).count());
+  const double growth = std::min(4.0, 0.4 * static_cast<double>(term_.count()) / took_ns);
   holds_max_ = std::max(
       kFirstHolds, static_cast<std::uint64_t>(static_cast<double>(last_.of_one_session) * growth));
 }

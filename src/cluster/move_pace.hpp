@@ -36,7 +36,7 @@ class MovePace {
  private:
   static constexpr std::uint64_t kFirstHolds = 2 * kAtOnce;
 
-  [[nodiscard]] bool is_recent(SteadyInstant now) const { return now < progress_at_ + 2 * term_; }
+  [[nodiscard]] bool is_recent(SteadyInstant now) const { return now < progress_at_ + term_ * 2; }
 
   const Duration term_;
   Size last_;

@@ -49,7 +49,7 @@ COMMENT_OR_STRING = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"', re.S)
 # What a pure library may want from C. Add to it what computes; nothing that asks the system.
 PURE_SYMBOLS = re.compile(
     r"^(?:"
-    r"mem(?:cpy|move|set|cmp|chr|rchr)|bcmp|str(?:n?len|n?cmp|chr|rchr|str|to[dlfu]l{0,2}|n?cpy)|"
+    r"mem(?:cpy|move|set|cmp|chr|rchr)|bcmp|str(?:n?len|n?cmp|chr|rchr|str|error|to[dlfu]l{0,2}|n?cpy)|"
     r"malloc|calloc|realloc|free|posix_memalign|aligned_alloc|"
     r"abort|fprintf|stderr|vsnprintf|snprintf|fwrite|fputs|fputc|"  # an assertion's last words
     r"sqrt[fl]?|exp[2m]?[1]?[fl]?|log(?:2|10|1p|b)?[fl]?|pow[fl]?|fabs[fl]?|floor[fl]?|ceil[fl]?|"

@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint64_t kOutdatedBytesMin = 1 << 16;  // that are worth writing the whole file
 constexpr int kSlowestUptime = 1000;                  // the uptime may run slow by 1 part in 1,000
 // A restart prolongs each lock by that part of the file's age, so the file is kept young.
-constexpr Duration kRewrittenAfter = std::chrono::minutes(10);
+constexpr Duration kRewrittenAfter{600 * kSecond};
 
 // Errs towards a later end.
 Duration steps_since(const KeptContent& file, const ClockNow& now, const Uptime& uptime) {

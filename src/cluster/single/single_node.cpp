@@ -9,7 +9,9 @@
 namespace driftlock::cluster {
 namespace {
 
-using std::chrono::milliseconds;
+constexpr Duration in_ms(int count) {
+  return Duration(count * kMillisecond);
+}
 
 constexpr NodeId kSingleId = 1;
 constexpr Identity kSingleIdentity{1, 1};  // nobody else writes to the store
@@ -127,8 +129,7 @@ void SingleNode::await_former_sessions(const ClockNow& now) {
 void SingleNode::keep_horizon_ahead(const ClockNow& now) {
   const Duration term(lcores_.front().engine->options().term_default_ns);
   const SteadyInstant next = now.earliest() + kFallback;
-  if (horizon() >= std::min(now.latest() + term, next - milliseconds(2500)) + milliseconds(500))
-    return;
+  if (horizon() >= std::min(now.latest() + term, next - in_ms(2500)) + in_ms(500)) return;
   DRIFTLOCK_MARK("fallback-horizon", host_.disk_horizon() > now.latest());
   if (host_.record_fallback(now.tai(next), now.tai(now.earliest()))) fallback_ = next;
 }
@@ -162,13 +163,13 @@ std::optional<KeptWrite> SingleNode::turn() {
 
 void SingleNode::written(bool is_on_disk) {
   store_.written(is_on_disk);
-  if (!is_on_disk) may_write_at_ = UpInstant{host_.uptime().up_ns} + milliseconds(20);
+  if (!is_on_disk) may_write_at_ = UpInstant{host_.uptime().up_ns} + in_ms(20);
 }
 
 Duration SingleNode::wait() const {
   if (is_filled_ && node_.wait_ns() == 0) return {};
   const bool is_calm = has_joined() && node_.kept_writer().unwritten().empty();
-  return is_calm ? milliseconds(100) : milliseconds(10);
+  return is_calm ? in_ms(100) : in_ms(10);
 }
 
 }  // namespace driftlock::cluster

@@ -41,7 +41,7 @@ struct SingleStart {
 class SingleNode final : private ClusterHost {
  public:
   // An incarnation that may have lost the fallback horizon waits this long.
-  static constexpr Duration kFallback = std::chrono::seconds(8);
+  static constexpr Duration kFallback{8 * kSecond};
 
   // Construct it before the lcores run: they serve nothing until it has joined.
   SingleNode(SingleStart start, std::vector<EngineAccess> lcores, SingleHost& host,

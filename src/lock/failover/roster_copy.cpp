@@ -12,12 +12,12 @@ namespace {
 constexpr std::uint32_t kRosterTag = 0x31524C44;  // "DLR1"
 constexpr std::size_t kCellBytes = 1024;
 
-struct RosterHead {
+struct CopyHead {
   std::uint32_t tag = 0;  // 0 during a change
   RosterOwner owner;
   std::bitset<kSlotCount> slots;
 };
-static_assert(sizeof(RosterHead) <= kCellBytes && sizeof(SessionNews) <= kCellBytes);
+static_assert(sizeof(CopyHead) <= kCellBytes && sizeof(SessionNews) <= kCellBytes);
 static_assert(std::is_trivially_copyable_v<SessionNews>);
 
 template <typename Cell>
@@ -31,7 +31,7 @@ Cell cell_at(std::span<const std::byte> bytes, std::size_t offset) {
 
 RosterCopy::RosterCopy(const RosterOwner& owner, Grow grow)
     : grow_(std::move(grow)), memory_(grow_(bytes_for(0))) {
-  write(offsetof(RosterHead, owner), &owner, sizeof(owner));
+  write(offsetof(CopyHead, owner), &owner, sizeof(owner));
 }
 
 std::size_t RosterCopy::bytes_for(std::uint32_t sessions) {
@@ -45,7 +45,7 @@ void RosterCopy::put(SessionNews news, Nanoseconds now_ns) {
 }
 
 void RosterCopy::put(const ListedSlots& listed) {
-  write(offsetof(RosterHead, slots), &listed.slots, sizeof(listed.slots));
+  write(offsetof(CopyHead, slots), &listed.slots, sizeof(listed.slots));
 }
 
 // A signal ends the process between two instructions, so only the compiler must keep the order.
@@ -66,7 +66,7 @@ void RosterCopy::write(std::size_t offset, const void* value, std::size_t bytes)
 
 std::optional<FormerRoster> RosterCopy::read(std::span<const std::byte> bytes) {
   if (bytes.empty() || bytes.size() % kCellBytes != 0) return std::nullopt;
-  const auto head = cell_at<RosterHead>(bytes, 0);
+  const auto head = cell_at<CopyHead>(bytes, 0);
   if (head.tag != kRosterTag) return std::nullopt;
   FormerRoster roster{head.owner, head.slots, {}};
   for (std::size_t offset = kCellBytes; offset < bytes.size(); offset += kCellBytes) {

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <pthread.h>
 
+#include <chrono>
 #include <fstream>
 #include <utility>
 
@@ -55,7 +56,7 @@ std::uint64_t SingleThread::changes() const {
 }
 
 void SingleThread::turn() {
-  if (outcome_.valid() && outcome_.wait_for(Duration::zero()) == std::future_status::ready)
+  if (outcome_.valid() && outcome_.wait_for(milliseconds(0)) == std::future_status::ready)
     take_outcome();
   std::optional<cluster::KeptWrite> write = node_.turn();
   if (!write) return;
@@ -81,9 +82,9 @@ void SingleThread::sleep(std::uint64_t changes_seen) {
   UpInstant now{uptime().up_ns};
   for (const UpInstant until = now + node_.wait(); now < until; now = {uptime().up_ns}) {
     const Duration nap =
-        !parts_.polls_lcores ? until - now : milliseconds(now < busy_until_ ? 1 : 20);
+        !parts_.polls_lcores ? until - now : Duration(milliseconds(now < busy_until_ ? 1 : 20));
     pollfd bell{parts_.bell.descriptor(), POLLIN, 0};
-    if (poll(&bell, 1, static_cast<int>(std::chrono::ceil<milliseconds>(nap).count())) > 0)
+    if (poll(&bell, 1, static_cast<int>((nap.count() + kMillisecond - 1) / kMillisecond)) > 0)
       return parts_.bell.reset();
     if (changes() != changes_seen) return;
   }

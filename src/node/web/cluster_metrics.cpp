@@ -31,7 +31,7 @@ void write_cluster(MetricWriter& out, const ClusterThread& cluster) {
   out.gauge("driftlock_cluster_standbys", "Nodes that know all sessions of this one.",
             report.standbys);
   out.gauge("driftlock_cluster_busy_sessions",
-            "Sessions that, as far as the standbys know, may hold any lock of this node.",
+            "Sessions that, as far as the standbys know, may hold any lock in their namespaces.",
             report.busy_sessions);
   out.counter("driftlock_cluster_reclaim_windows_total",
               "Times that an lcore has waited only for the listed sessions of a failed node.",

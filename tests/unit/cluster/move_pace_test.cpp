@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+
 namespace driftlock::cluster {
 namespace move_pace_test {
 

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+
 #include <set>
 
 #include "tests/unit/lock/engine_fixture.hpp"

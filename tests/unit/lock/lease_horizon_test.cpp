@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <chrono>
+
 #include "src/lock/failover/horizon_plan.hpp"
 
 namespace driftlock::test {

@@ -1,7 +1,9 @@
 #include "src/node/state/life.hpp"
 
 #include <gtest/gtest.h>
+
 #include <unistd.h>
+#include <chrono>
 
 #include <array>
 #include <filesystem>
