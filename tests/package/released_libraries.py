@@ -48,7 +48,8 @@ def check_runtimes(top: pathlib.Path, release: pathlib.Path, work: pathlib.Path,
         run(*bundle, "--external:driftlock", f"--format={form}", f"--outfile={file}", cwd=work)
         assert "token " in run(*with_node, "node", work / file)
     (work / "First.java").write_text((top / "docs/java.md").read_text().split("```java\n")[1].split("```")[0])
-    print("Java:", run(*with_node, "java", "-cp", *release.glob("driftlock-[0-9]*[0-9].jar"), work / "First.java"), end="")
+    jars = release.glob("driftlock-[0-9]*[0-9].jar")
+    print("Java:", run(*with_node, "java", "-cp", *jars, work / "First.java"), end="")
 
 
 def check_released_libraries(top: pathlib.Path, build: pathlib.Path, release: pathlib.Path,

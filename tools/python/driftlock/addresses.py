@@ -56,7 +56,8 @@ class ServerNames:
                 try:
                     found: list[Any] = socket.getaddrinfo(host, port, 0, socket.SOCK_DGRAM)
                 except (OSError, UnicodeError) as error:
-                    trouble = f"{host!r} has no address: {error}. Correct the name in DRIFTLOCK_SERVER or in client.toml"
+                    trouble = (f"{host!r} has no address: {error}. "
+                               "Correct the name in DRIFTLOCK_SERVER or in client.toml")
                     continue
                 fresh = [(socket.getnameinfo(each[4], socket.NI_NUMERICHOST | socket.NI_NUMERICSERV)[0], port)
                          for each in found]
@@ -109,7 +110,8 @@ def _is_literal(host: str) -> bool:
 def _parse(server: str) -> Endpoint:
     """Host and port of HOST or HOST:PORT."""
     if "://" in server:
-        raise WrongArgument(f"{server!r} is not HOST:PORT: leave out the scheme; clients use UDP, by default at port 4780")
+        raise WrongArgument(f"{server!r} is not HOST:PORT: "
+                            "leave out the scheme; clients use UDP, by default at port 4780")
     if _is_literal(server) or ":" not in server or server.endswith("]"):
         host, port = server, str(_DEFAULT_PORT)
     else:
