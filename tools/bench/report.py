@@ -58,6 +58,7 @@ def parts(build: pathlib.Path) -> dict[str, Part]:
         "turns": script("turns.py"),
         "python-turns": script("python_turns.py"),
         "deaths": script("deaths.py"),
+        "restarts": script("restarts.py"),
         "engine": Part([[program("in_memory"), f"--benchmark_out={JSON}"]], report_tables.engine),
         "ports": Part([*(over("over_port", f"{port} --slices 60 --outstanding 1 32") for port in ports),
                        over("over_port", "rings --slices 60 --standby --contention --outstanding 32"),
