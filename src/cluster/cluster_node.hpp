@@ -35,7 +35,7 @@ class ClusterHost {
   virtual ~ClusterHost() = default;
   [[nodiscard]] virtual ClockReading now() const = 0;
   [[nodiscard]] virtual Nanoseconds uptime() const = 0;  // never steps
-  virtual void send(const Endpoint& /*to*/, std::vector<std::uint8_t> /*datagram*/) {}
+  virtual void send(const Endpoint& to, std::vector<std::uint8_t> datagram) = 0;
   virtual void ask_coordinator(const CoordinatorRequest& request) = 0;
   [[nodiscard]] virtual StoreRoom store_room() const { return StoreRoom::kPlenty; }
   virtual void log(const Note& note) = 0;

@@ -12,7 +12,7 @@ namespace {
 constexpr std::uint32_t kRedirectsAtOnce = 3;
 constexpr Nanoseconds kStorePauseMinNs = kMillisecond;
 constexpr Nanoseconds kStorePauseMaxNs = 50 * kMillisecond;
-constexpr Nanoseconds kLastAnswerNs = 250 * kMillisecond;
+constexpr Nanoseconds kLeastPatienceNs = 250 * kMillisecond;
 
 const LockName& first_lock_of(const Operation& operation) {
   const bool is_group = operation.op == wire::Op::kAcquireGroup && !operation.group.empty();
@@ -45,7 +45,7 @@ OperationId submit_with_time_left(Routed& routed, const LocalTime& now, Sending 
   const Nanoseconds patience_ns = operation.patience_ns;
   if (spent_ns > wait_ns && changes_nothing_held(operation.op))
     operation.patience_ns =
-        std::max(patience_ns - (spent_ns - wait_ns), std::min(patience_ns, kLastAnswerNs));
+        std::max(patience_ns - (spent_ns - wait_ns), std::min(patience_ns, kLeastPatienceNs));
   const Nanoseconds keep_ns = operation.keep_ns;
   if (operation.op == wire::Op::kKeepFor) {
     const auto passed_ns =

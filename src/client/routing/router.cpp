@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <ranges>
 #include <utility>
 
 namespace driftlock::client {
@@ -167,7 +166,8 @@ std::vector<Endpoint> Router::with_spares(std::vector<Endpoint> nodes) const {
 void Router::keep_a_spare(const LocalTime& now) {
   std::vector<Endpoint> nodes;
   for (const auto& link : links_) nodes.push_back(link->endpoint);
-  for (const Endpoint& node : with_spares(nodes) | std::views::drop(nodes.size())) reach(node, now);
+  const std::vector<Endpoint> all = with_spares(nodes);
+  for (std::size_t i = nodes.size(); i < all.size(); ++i) reach(all[i], now);
   if (map_.version() != 0 && options_.reopen && !closing_)
     idle_check_ns_ = std::min(idle_check_ns_, now.local_ns);
 }

@@ -59,6 +59,7 @@ class SingleNode final : private ClusterHost {
   [[nodiscard]] SteadyInstant horizon() const { return std::max(host_.disk_horizon(), fallback_); }
   [[nodiscard]] ClockReading now() const override { return host_.now(); }
   [[nodiscard]] Nanoseconds uptime() const override { return host_.uptime().up_ns; }
+  void send(const Endpoint& /*to*/, std::vector<std::uint8_t> /*datagram*/) override {}
   void ask_coordinator(const CoordinatorRequest& request) override { store_.begin(request); }
   void log(const Note& note) override {
     if (note.trouble) host_.log(note);
