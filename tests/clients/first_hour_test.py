@@ -60,8 +60,10 @@ def case_dev_without_a_command(service):
         line = dev.wait_for(r"  (\. .*)\n")[1]
         assert run("sh", "-c", line) == "it works\n"
         urllib.request.urlopen(dev.wait_for(r"page: (\S+)")[1], timeout=30).close()
-        assert "another driftlockd" in run(sys.argv[2], "dev", code=125)
         use = line.partition("&&")[0]
+        assert use.strip() in run(sys.argv[2], "dev", code=125) and "not measured" not in dev.output
+        doctor = f"{use} && ! DRIFTLOCK_KEY_FILE=/absent driftlock doctor"
+        assert "the key cannot be used" in run("sh", "-c", doctor)
         tokens.append(int(run("sh", "-c", f"{use} && driftlock run job -- printenv DRIFTLOCK_TOKEN")))
         holder = service.spawn(["sh", "-c", f"{use} && exec driftlock lock job --term 50s"])
         holder.wait_for("token")
@@ -90,6 +92,8 @@ def case_first_errors_name_the_next_step(service):
             ("DRIFTLOCK_SERVER=http://127.0.0.1:9478", "leave out the scheme")):
         for user in [service.enter_context(Talker(["env", variable, *each, "job"])) for each in programs]:
             assert user.wait() != 0 and remedy in user.output, (variable, user.output)
+    for library in LIBRARIES:
+        assert "WrongArgument" in run(*python(library, HOLDS, "job"), code=1, DRIFTLOCK_SERVER="http://127.0.0.1")
     assert "--hold-min" in run(sys.argv[2], "help", "run") and "dev" in run(sys.argv[2], "help")
 
 
@@ -99,6 +103,8 @@ def case_doctor_judges_a_client_as_a_client(service):
                                env=os.environ | variables)
         return [each["check"] for each in json.loads(ended.stdout)["findings"] if each["level"] == "error"]
     service.start()
+    for left_by_other_cases in "DRIFTLOCK_SERVER", "DRIFTLOCK_KEY_FILE":
+        os.environ.pop(left_by_other_cases, None)
     assert errors() == [] and "keys" in errors("--node")
     assert errors(DRIFTLOCK_KEY_FILE=str(service.folder / "client")) == []
     assert errors(DRIFTLOCK_KEY_FILE=str(service.folder / "client"), DRIFTLOCK_SERVER="127.0.0.1:9") == ["client"]

@@ -52,9 +52,10 @@ Status AdminLink::open_socket(const std::string& path, Nanoseconds timeout_ns) {
   limit_waits(socket_, timeout_ns);
   if (connect(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0)
     return done();
-  return Error{errno_error(path).message +
-               " (driftlockd's admin socket, on its own machine; --admin says where: a path, or "
-               "tls://HOST from another machine)"};
+  return Error{
+      errno_error(path).message +
+      " (driftlockd's admin socket, on its own machine; --admin says where: a path, or "
+      "tls://HOST from another machine). If no node runs, start it, or try `driftlock dev`"};
 }
 
 Status AdminLink::open_remote(const Settings& settings) {

@@ -141,7 +141,7 @@ int agent_command(const AgentSettings& settings, const Report& report) {
   Result<std::unique_ptr<RunQueueWatch>> run_queue =
       settings.run_queue ? RunQueueWatch::attach() : Error{"--no-run-queue"};
   const bool times_waits = run_queue.ok();
-  if (!times_waits)
+  if (!times_waits && settings.run_queue)
     report.note("waits for a processor are not measured: " + run_queue.error().message);
   HostReader host(times_waits ? std::move(run_queue).value() : nullptr);
   const std::size_t clients_max = make_room_for_clients();

@@ -10,6 +10,8 @@ namespace {
 
 constexpr const char* kClientCheck = "client";
 
+}  // namespace
+
 Finding try_service(const cli::Settings& settings) {
   const cli::Settings usual;
   if (settings.server_origin == cli::Origin::kDefault && settings.key_file == usual.key_file &&
@@ -32,8 +34,6 @@ Finding try_service(const cli::Settings& settings) {
   return {kClientCheck, Level::kGood, settings.server + " accepts the key in " + settings.key_file,
           ""};
 }
-
-}  // namespace
 
 Findings examine_client(const Site& site, const cli::Settings& settings) {
   Findings findings{{"role", Level::kNote,

@@ -60,6 +60,15 @@ bool is_client(const Site& site, const DoctorSettings& settings) {
   return !names_node && !exists(settings.config) && !site.has_running_options;
 }
 
+// A user who has named a key in the environment wants to take locks here too.
+Findings examine_node(const Site& site, const DoctorSettings& settings) {
+  Findings findings = examine(site, settings.only);
+  const char* const key_file = std::getenv("DRIFTLOCK_KEY_FILE");
+  if (key_file != nullptr && *key_file != 0 && site.has_running_options && settings.only.empty())
+    findings.push_back(try_service(settings.client));
+  return findings;
+}
+
 json describe(const Finding& finding) {
   return {{"check", finding.check}, {"level", to_string(finding.level)},
           {"what", finding.what},   {"why", finding.why},
@@ -100,7 +109,7 @@ int doctor_command(const DoctorSettings& settings, bool as_json) {
   const Site site = look(settings);
   const Findings findings = settings.selftest           ? selftest(site)
                             : is_client(site, settings) ? examine_client(site, settings.client)
-                                                        : examine(site, settings.only);
+                                                        : examine_node(site, settings);
   const int code = exit_code(findings);
   if (as_json) {
     json list = json::array();

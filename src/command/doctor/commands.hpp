@@ -20,6 +20,8 @@ struct DoctorSettings {
   cli::Settings client;
 };
 
+// Whether the client's settings give a session.
+[[nodiscard]] Finding try_service(const cli::Settings& settings);
 [[nodiscard]] Findings examine_client(const Site& site, const cli::Settings& settings);
 
 // 0: nothing wrong; 1: warnings; 2: errors.

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "src/command/admin/admin_link.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/setup/private_node.hpp"
 #include "src/command/shell_word.hpp"
@@ -73,6 +74,12 @@ int serve(PrivateNode& node, const fs::path& folder, Signals& signals, const Rep
   return report.fail(kExitRunFailed, "no_node", "the private node has ended");
 }
 
+bool is_served(const fs::path& folder) {
+  Settings settings;
+  settings.admin = folder / "admin.sock";
+  return AdminLink().open(settings).ok();
+}
+
 int dev_command(const DevSettings& settings, const Report& report) {
   std::vector<std::string> words = settings.words;
   words.insert(words.end(), settings.command.begin(), settings.command.end());
@@ -85,6 +92,12 @@ int dev_command(const DevSettings& settings, const Report& report) {
   }
   std::error_code ignored;
   if (!folder.empty()) folder = fs::absolute(folder, ignored);
+  if (!folder.empty() && is_served(folder)) {
+    return report.fail(
+        kExitRunFailed, "no_node",
+        "a private node runs already; another one needs a --folder. To use this one: . " +
+            shell_word(folder / "env"));
+  }
   Signals signals;
   PrivateNode node(folder);
   if (const Status started = node.start(settings.node_options); !started.ok())

@@ -1,6 +1,9 @@
 #include "src/node/state/keys.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <fstream>
 
 #include "hw/client/key_file.hpp"
@@ -80,7 +83,11 @@ Status apply_auth_options(const Options& options, ClientKey& client) {
 
 Result<std::vector<ClientKey>> load_clients(const Options& options) {
   Result<std::vector<ClientKey>> clients = load_key_file(options.auth.keys_file);
-  if (!clients.ok()) return Error{"auth.keys_file: " + clients.error().message};
+  if (!clients.ok()) {
+    const bool is_missing = access(options.auth.keys_file.c_str(), F_OK) != 0 && errno == ENOENT;
+    return Error{"auth.keys_file: " + clients.error().message +
+                 (is_missing ? ". `driftlock keygen --name NAME` prints such a file" : "")};
+  }
   std::vector<SecretKey> shared;
   if (options.cluster.coordinator == "etcd") {
     if (auto loaded = load_shared_keys(options.cluster.key_file); loaded.ok()) shared = *loaded;

@@ -30,7 +30,7 @@ class ServerNames:
     """Any thread. A name server may take longer than a lease, so only the first resolving is waited for."""
 
     def __init__(self, servers: str) -> None:
-        self._addresses: dict[Endpoint, list[Endpoint]] = {_parse(each.strip()): [] for each in servers.split(",")}
+        self._addresses: dict[Endpoint, list[Endpoint]] = {each: [] for each in parse_servers(servers)}
         self._resolving = threading.Lock()
         trouble = self._resolve()
         if not self.endpoints():
@@ -105,6 +105,10 @@ def _is_literal(host: str) -> bool:
     except ValueError:
         return False
     return True
+
+
+def parse_servers(servers: str) -> list[Endpoint]:
+    return [_parse(each.strip()) for each in servers.split(",")]
 
 
 def _parse(server: str) -> Endpoint:

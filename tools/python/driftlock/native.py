@@ -5,6 +5,7 @@ import struct
 from typing import Any
 
 from . import protocol, wire
+from .addresses import parse_servers
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
 from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
@@ -107,10 +108,15 @@ def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:
 class NativeBackend:
     def __init__(self, options: Options) -> None:
         key = options.key
-        self._connection = Connection(Settings(
+        settings = Settings(
             options.servers.encode(), bytes(key.key), os.fsencode(key.path or ""), options.description, key.client_id,
             options.term_ns, min(options.patience_ns, 1 << 62), options.lock_delay_ms, options.namespace, key.encrypt,
-            options.early_grants), options.resume_within_ns)
+            options.early_grants)
+        try:
+            self._connection = Connection(settings, options.resume_within_ns)
+        except NodeSilent:
+            parse_servers(options.servers)  # a malformed address is a WrongArgument: no retry helps
+            raise
 
     def end(self) -> None:
         self._connection.end()

@@ -43,4 +43,4 @@ def lose_lock(name: str, namespace: int = 0, variables: Mapping[str, str] = os.e
                             f"--namespace={namespace}", "force-release", "--", name],
                            capture_output=True, text=True, check=False)
     if ended.returncode != 0:
-        raise DriftlockError((ended.stderr + ended.stdout).strip())
+        raise DriftlockError(f"lose_lock({name!r}): {(ended.stderr + ended.stdout).strip()}")
