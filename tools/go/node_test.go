@@ -160,7 +160,7 @@ func TestErrorsNameTheirCause(t *testing.T) {
 		"64 hexadecimal":  cause(Connect(background, Config{KeyFile: file("key='00'", 0o600)})),
 		"encript":         cause(Connect(background, Config{KeyFile: file(key+"encript=true", 0o600)})),
 		"chmod 600":       cause(Connect(background, Config{KeyFile: file(key, 0o666)})),
-		"have this key":   cause(Connect(background, Config{KeyFile: file(key, 0o600), Timeout: time.Second / 2})),
+		"know this key":   cause(Connect(background, Config{KeyFile: file(key, 0o600), Timeout: time.Second / 2})),
 		"HOST:PORT":       cause(Connect(background, Config{Servers: "127.0.0.1:x"})),
 		"1 to 1024 bytes": cause(c.Lock(background, "")),
 		"4 of 3 permits":  cause(c.Lock(background, "pool", Permits(4, 3))),

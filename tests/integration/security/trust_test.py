@@ -124,7 +124,7 @@ def case_python_refuses_encrypt_above_the_clients(service):
     try:
         driftlock.keys.load_key(path)
     except driftlock.DriftlockError as error:
-        assert str(error) == f"{path}: encrypt belongs below a [[client]]"
+        assert str(error).startswith(f"{path}: encrypt belongs below a [[client]]. ")
     else:
         raise AssertionError("the line was ignored")
     assert driftlock.keys.load_key(service.write("own", "title = 'billing'\n[watch]\n" + key_entry())).key
