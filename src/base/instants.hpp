@@ -13,8 +13,7 @@ class Duration {
   constexpr Duration() = default;
   explicit constexpr Duration(Nanoseconds ns) : ns_(ns) {}
   template <typename Standard, typename Period = typename Standard::period>
-  constexpr Duration(Standard time)  // NOLINT(google-explicit-constructor): it loses nothing
-      : ns_(time.count() * (kSecond * Period::num / Period::den)) {}
+  constexpr Duration(Standard time) : ns_(time.count() * (kSecond * Period::num / Period::den)) {}
 
   [[nodiscard]] static constexpr Duration zero() { return {}; }
   [[nodiscard]] constexpr Nanoseconds count() const { return ns_; }
