@@ -58,7 +58,7 @@ def check_released_libraries(top: pathlib.Path, build: pathlib.Path, release: pa
                                build / "tools/driftlock/driftlock", "dev", "--"]
     with tempfile.TemporaryDirectory() as folder:
         work = pathlib.Path(folder)
-        for ending in ("-[0-9]*[0-9].jar", "tgz", f"manylinux_2_28_{CPU}.whl", f"musllinux_1_2_{CPU}.whl"):
+        for ending in ("driftlock-[0-9]*[0-9].jar", "tgz", f"manylinux_2_28_{CPU}.whl", f"musllinux_1_2_{CPU}.whl"):
             [archive] = release.glob(f"*{ending}")
             shutil.unpack_archive(archive, work / archive.name, "gztar" if ending == "tgz" else "zip")
         loader = loaders(top, portable / "toolchain", work)
