@@ -474,11 +474,13 @@ void Engine::update_gauges(const ClockReading& now) {
   const Nanoseconds ready_after_ns = ownership.ready_after();
   out_.gauges.ready_after_tai_ns.set(
       static_cast<std::uint64_t>(std::max<Nanoseconds>(0, ready_after_ns)));
-  const bool is_ready = now.tai.earliest > ready_after_ns &&
-                        ownership.may_grant(now) == Status::kOk &&
-                        (!ownership.awaits_kept() || ledger_.options.has_peers);
-  if (is_ready && out_.gauges.ready.read() == 0)
-    authority_.roster.hurry();  // its slots can be listed
+  const Nanoseconds any_lock_ns = ownership.any_lock_until();
+  out_.gauges.any_lock_tai_ns.set(
+      static_cast<std::uint64_t>(std::max<Nanoseconds>(0, any_lock_ns)));
+  const bool grants = now.tai.earliest > any_lock_ns && ownership.may_grant(now) == Status::kOk &&
+                      (!ownership.awaits_kept() || ledger_.options.has_peers);
+  if (!std::exchange(grants_, grants) && grants) authority_.roster.hurry();  // to list its slots
+  const bool is_ready = grants && now.tai.earliest > ready_after_ns;
   out_.gauges.ready.set(is_ready ? 1 : 0);
   expects_reclaims_ = !is_ready || now.tai.earliest <= ownership.earlier_leases_end();
 }

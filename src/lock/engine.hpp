@@ -312,6 +312,7 @@ class Engine {
   Questions questions_;
   Answers answers_;
   bool expects_reclaims_ = true;
+  bool grants_ = false;  // at the last update of the gauges
 };
 
 }  // namespace driftlock

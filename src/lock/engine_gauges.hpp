@@ -48,6 +48,7 @@ struct EngineGauges {
   Counter tokens_given;        // total, of the 2^40 that one epoch has
   Counter ready;               // 0 while leases of the previous incarnation may run
   Counter ready_after_tai_ns;  // until then; 0: there are none
+  Counter any_lock_tai_ns;     // until then, those leases hold up more than some named locks
   SpanHistogram waited;        // time to the grant, of requests that had to wait
   SpanHistogram held;          // time from grant to release
   HearingClients hearing;      // the clients that answers_arrived has counted

@@ -182,7 +182,7 @@ void Node::tell_of_leases_before() const {
     return std::to_string(std::max<Nanoseconds>(0, saturating_add(end_ns, -now_ns)) / kSecond + 1);
   };
   const auto any_lock_ns =
-      static_cast<Nanoseconds>(lcores_.front()->engine->gauges().ready_after_tai_ns.read());
+      static_cast<Nanoseconds>(lcores_.front()->engine->gauges().any_lock_tai_ns.read());
   log_line(LogLevel::kInfo, "leases from before this start may still run: new locks wait for them",
            {{"any_lock_s", !single_               ? seconds_from_now(before.of_all())
                            : any_lock_ns < now_ns ? "0"

@@ -53,6 +53,7 @@ def case_restarts(service: Any) -> None:
                 time.sleep(1 + turn % 5 / 3)  # so that the kills meet all phases of the renewals
                 times.append(restart(service, f"free{turn}"))
                 support.until("all locks are reclaimed", lambda: tokens <= tokens_at_the_node(service))
+                support.until("the node is ready", lambda: service.ask(1, "status")["ready"])
         finally:
             done.set()
     for worker in workers:

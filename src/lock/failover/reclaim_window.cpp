@@ -34,10 +34,14 @@ ReclaimWindow::ReclaimWindow(std::uint32_t map_version, const Epochs& epochs,
     for (const LockPrint lock : entry->locks) {
       if (epochs[slot_of(lock)] != 0) holds_.push_back({place_of(lock), session});
     }
+    const bool has_hold = !holds_.empty() && holds_.back().session == session;
+    if (has_hold || entry->lease.any_lock || !entry->namespaces.empty())
+      holders_.push_back(session);
   }
   std::ranges::sort(holds_, {}, &Hold::place);
-  for (auto& [space, busy] : busy_)
-    std::ranges::sort(busy, {}, [this](std::uint32_t each) { return sessions_[each].until_ns; });
+  const auto end_of = [this](std::uint32_t each) { return sessions_[each].until_ns; };
+  for (auto& [space, busy] : busy_) std::ranges::sort(busy, {}, end_of);
+  std::ranges::sort(holders_, {}, end_of);
 }
 
 void ReclaimWindow::take(const ReclaimsComplete& word) {
@@ -46,9 +50,11 @@ void ReclaimWindow::take(const ReclaimsComplete& word) {
   for (; session != sessions_.end() && kByClient(*session) == kByClient(word); ++session) {
     session->until_ns = kLongAgo;
   }
-  for (auto& [space, busy] : busy_) {
-    while (!busy.empty() && last_end(busy) == kLongAgo) busy.pop_back();
-  }
+  const auto drop_returned = [this](std::vector<std::uint32_t>& sessions) {
+    while (!sessions.empty() && last_end(sessions) == kLongAgo) sessions.pop_back();
+  };
+  for (auto& [space, busy] : busy_) drop_returned(busy);
+  drop_returned(holders_);
 }
 
 bool ReclaimWindow::keeps(LockPrint lock, std::uint16_t namespace_id,

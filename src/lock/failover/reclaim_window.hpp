@@ -45,6 +45,8 @@ class ReclaimWindow {
   [[nodiscard]] bool reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const;
   // Until then, a whole namespace is awaited.
   [[nodiscard]] Nanoseconds any_lock_until() const;
+  // Until then, some lock is awaited.
+  [[nodiscard]] Nanoseconds some_lock_until() const { return last_end(holders_); }
 
  private:
   static constexpr std::uint32_t kAllNamespaces = 1U << 16U;
@@ -69,6 +71,7 @@ class ReclaimWindow {
   std::vector<Hold> holds_;        // by place
   // By namespace: the sessions that may hold any lock in it, the longest lease last.
   std::map<std::uint32_t, std::vector<std::uint32_t>> busy_;
+  std::vector<std::uint32_t> holders_;  // the sessions that may hold a lock, in the same order
 };
 
 // The windows of one lcore: those of the latest failures.

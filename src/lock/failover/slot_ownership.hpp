@@ -80,9 +80,14 @@ class SlotOwnership {
   // Until then, clients of earlier incarnations may return.
   [[nodiscard]] Nanoseconds earlier_leases_end() const { return as_set(ready_after_ns_); }
   // Until then, their leases keep more than some named locks from being granted.
-  [[nodiscard]] Nanoseconds ready_after() const {
+  [[nodiscard]] Nanoseconds any_lock_until() const {
     return as_set(restart_ == nullptr ? ready_after_ns_
                                       : std::min(ready_after_ns_, restart_->any_lock_until()));
+  }
+  // Until then, their leases keep some lock from being granted. Long leases do not count.
+  [[nodiscard]] Nanoseconds ready_after() const {
+    return as_set(restart_ == nullptr ? ready_after_ns_
+                                      : std::min(ready_after_ns_, restart_->some_lock_until()));
   }
   // A single node has joined. `window`, if any, is the only one that it ever opens.
   void follow_restart(Nanoseconds earlier_leases_end_ns, const ReclaimWindow* window) {

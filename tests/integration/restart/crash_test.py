@@ -25,7 +25,7 @@ def case_restart(site):
     with site.daemon() as daemon:
         daemon.wait_for("^driftlockd ready")
         status = site.ask("status")
-        assert status["epoch"] == 2 and status["ready"], status
+        assert status["epoch"] == 2 and status["ready"] is False, status
         assert site.run_client("run", "free", "--try", "--", "true")[0] == 0
         code, said = site.run_client("--json", "lock", "crashed", "--try")
         assert code != 0 and "not_ready" in said, (code, said)

@@ -111,7 +111,11 @@ TEST_F(SingleNodeTest, AfterACrashOnlyTheNamesOfItsClientsWait) {
   ASSERT_EQ(reclaim(client, "held", held.token, held.ticket).status, Status::kOk);
   say_complete(client, 2);
   EXPECT_EQ(try_as_another("used"), Status::kNotReady) << "that was another client's life";
+  run(kSecond);
+  EXPECT_EQ(node_->gauges().ready.read(), 0U);
   say_complete(client, 1);
+  run(kSecond);
+  EXPECT_EQ(node_->gauges().ready.read(), 1U);
   EXPECT_EQ(try_as_another("used"), Status::kOk);
   EXPECT_EQ(try_as_another("held"), Status::kBusy);
 }
