@@ -32,6 +32,7 @@ foreach name, options : {
   'source_returns_to_its_peers': '--seed 20270104479 --nodes 5 --faults all --keep 35,45,47',
   'roster_despite_a_small_lead': '--seed 9500238 --nodes 3 --survive',
   'take_over_with_a_stalled_disk': '--seed 770104031 --nodes 3 --survive',
+  'crash_just_after_a_close': '--seed 1328 --faults node-crash,client-pause --often 2',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')

@@ -311,6 +311,7 @@ void SimNode::flush() {
 // Until when the clients of this incarnation count on what they hold.
 void SimNode::note_holders() {
   each_hold(*engine_, [this](const Session& session, const LockKey& name) {
+    if (session.state == SessionState::kEnding) return;  // the next turn would pass its locks on
     monitor_.was_held(name, {engine_->sessions().origin(session).client_life,
                              session.lease_end_ns - kStartTai - true_off_ns_});
   });
