@@ -62,7 +62,7 @@ test('sim_mutations_fit', find_program('python3'),
 if get_option('mutants')
   test('sim_mutations', find_program('python3'),
     args: [files('find_mutations.py'), driftlock_sim_mutants, '--one-node'],
-    suite: 'mutations', timeout: 1200)
+    depends: test_mutants, suite: 'mutations', timeout: 1200)
   test('sim_cluster_mutations', find_program('python3'), args: [files('find_mutations.py'), driftlock_sim_mutants],
     depends: test_mutants, suite: 'mutations', timeout: 3600)
 endif

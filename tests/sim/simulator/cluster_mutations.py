@@ -240,6 +240,7 @@ SEARCHES = {
 
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
+    "long-leases-forgotten": "SingleNodeTest.ALongLease*",
     "yields-before-it-is-stored": "EngineResume.*",
     "forced-before-it-is-stored": "*ForcedHold.*",
     "other-coordinator-joined": "*TwoStores.*",

@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-
 #include <set>
 
 #include "tests/unit/lock/engine_fixture.hpp"

@@ -4,7 +4,6 @@
 
 #include <unistd.h>
 #include <chrono>
-
 #include <array>
 #include <filesystem>
 #include <fstream>

@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <chrono>
-
 #include <filesystem>
 #include <fstream>
 #include <sstream>
