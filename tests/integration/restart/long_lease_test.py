@@ -23,8 +23,8 @@ def without_a_roster(bench):
     assert bench.call_json("--admin", bench.admin_socket, "status")[0]["ready"]
 
 
-def nobody_else_waits(bench):
-    assert bench.call_json("--admin", bench.admin_socket, "status")[0]["ready"]
+def nobody_else_waits(bench, is_ready):
+    assert bench.call_json("--admin", bench.admin_socket, "status")[0]["ready"] is is_ready
     bench.call("run", "other", "--try", "--", "true")
     bench.call("run", "maintenance", "--try", "--", "true", code=124)
 
@@ -38,7 +38,7 @@ def main():
             end(node, signal.SIGKILL)
         with bench.daemon() as node:
             node.wait_for("ready:")
-            nobody_else_waits(bench)
+            nobody_else_waits(bench, is_ready=False)  # the holder is awaited
             end(node, signal.SIGKILL)
         bench.lose_rosters()
         with bench.daemon() as node:
@@ -47,7 +47,7 @@ def main():
             end(node, signal.SIGTERM)
         with bench.daemon() as node:
             node.wait_for("ready:")
-            nobody_else_waits(bench)
+            nobody_else_waits(bench, is_ready=True)
 
 
 if __name__ == "__main__":
