@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <unistd.h>
-#include <chrono>
 #include <array>
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 
