@@ -39,7 +39,7 @@ var (
 		"at the node names the keys that it has refused")
 )
 
-// What to do about the errors that a new user meets first.
+// The remedies that are appended to the most common errors of set-up.
 const (
 	remedyNoKey = "A client needs a key: name its file in DRIFTLOCK_KEY_FILE. The operator makes one with " +
 		"`driftlock key add`. To try driftlock without a service, run `driftlock dev`"

@@ -34,7 +34,7 @@ class LocalStore final : public Coordinator {
   void begin(const CoordinatorRequest& request) override;
   [[nodiscard]] bool next(CoordinatorAnswer& answer) override;
 
-  // What to write now, if anything. Nothing more is returned until written() is called.
+  // Returns the file's next write, if one is due. The next one needs a call of written() first.
   [[nodiscard]] std::optional<KeptWrite> next_write(const ClockNow& now, const Uptime& uptime);
   void written(bool is_on_disk);
 

@@ -30,7 +30,7 @@ class SingleHost {
   [[nodiscard]] virtual bool record_fallback(TaiInstant horizon, TaiInstant now) = 0;
 };
 
-// What the node finds at its start.
+// The stored state that the node reads at its start.
 struct SingleStart {
   NodeRecord record;  // its addresses and lcores, and its first epoch as `incarnation`
   EarlierLeases leases;

@@ -21,7 +21,7 @@
 
 namespace driftlock {
 
-// What earlier incarnations may have granted.
+// The latest ends of the leases that earlier incarnations may have granted.
 struct EarlierLeases {
   LeaseHorizon horizon;
   Duration unrecorded{};  // leases that are not in `horizon` end this long after the start

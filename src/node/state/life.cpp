@@ -269,7 +269,7 @@ Status Life::record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns) 
   return replace_file(standby_, standby_name(), text + "\n", 0600);
 }
 
-// What was recorded there while this directory's disk failed. False if the file is gone.
+// Reads the fallback horizon from its file in memory. Returns false if the file is gone.
 bool Life::read_standby() {
   std::ifstream file(memory_stem());
   Nanoseconds horizon_ns = 0;

@@ -62,7 +62,7 @@ struct ClusterReport {
 };
 
 [[nodiscard]] cluster::StoreKeys store_keys(const Options& options);
-// What clients need of a node's record.
+// The node's record, with only the fields that clients need.
 [[nodiscard]] cluster::NodeRecord client_record(const Options& options, std::uint32_t incarnation);
 // The address for traffic between nodes; IPv4 if the port has both families.
 [[nodiscard]] SocketAddress peer_address(const Options& options);

@@ -113,7 +113,7 @@ class SimNode {
   // Called after each turn.
   void on_turn(std::function<void()> turned) { turned_ = std::move(turned); }
   [[nodiscard]] std::uint32_t epoch() const { return epoch_; }
-  // What is on disk for all slots, and what was there when this life began.
+  // The horizon on disk for all slots: now, and at the start of this incarnation.
   [[nodiscard]] Nanoseconds disk_horizon() const { return horizon_->usual().ns; }
   [[nodiscard]] const EarlierLeases& leases_before() const { return leases_before_; }
   [[nodiscard]] cluster::RecentSteps steps_before() const { return written_.steps; }
