@@ -116,7 +116,8 @@ def case_memory_of_runs_survives_a_failover(service):
     service.three_nodes(**LONG_TERM)
     service.start_agent()
     program = ["env", f"PYTHONPATH={TOP}/tools/python", sys.executable, "-c", FILLS]
-    first = lead(service, "job", *program)
+    # With a session at another node, that node would remember the run too, but not that it has stepped down.
+    first = service.spawn(service.command_line(owner_of(service, "job"), "lead", "job", "--", *program))
     first.wait_for("leads")
     second = lead(service, "job", *program)
     second.wait_for("leads", 60)
