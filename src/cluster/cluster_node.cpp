@@ -248,7 +248,10 @@ void ClusterNode::tell_duties() {
   if (std::exchange(told_, told) != told)
     engines_.set_duties(member_, member_.map().has_kept || kept_writer_.has_brought() ||
                                      kept_loader_.awaits_peers());
-  host_.remember(member_.highest_epoch(), member_.view().newest_version(),
+  host_.remember({.epoch = member_.highest_epoch(),
+                  .map_version = member_.view().newest_version(),
+                  .tokens_end = member_.tokens().end_at({member_.time().arrival()}),
+                  .has_joined = member_.is_member()},
                  member_.tenure().vouching().horizon_wanted());
 }
 

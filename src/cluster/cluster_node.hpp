@@ -42,8 +42,7 @@ class ClusterHost {
   // The lease horizon that is on the disk, and what to write there. The horizon of the peers raises
   // this node's. Both are steady times.
   [[nodiscard]] virtual Nanoseconds disk_horizon() const = 0;
-  virtual void remember(std::uint32_t /*epoch*/, std::uint64_t /*map_version*/,
-                        Nanoseconds /*horizon_of_peers_ns*/) {}
+  virtual void remember(const Remembered& /*past*/, Nanoseconds /*horizon_of_peers_ns*/) {}
   // The gossip of clocks.
   [[nodiscard]] virtual ClockVerdict judge_clock(bool /*owns_slots*/) { return {}; }
   virtual void gossip_with(const PeerList& /*peers*/) {}

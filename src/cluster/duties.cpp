@@ -64,6 +64,7 @@ bool serves_at(const NodeRecord& record, std::uint64_t endpoint_word) {
 void fill_duties(const Member& member, Duties& duties, std::uint16_t lcore) {
   const SlotMap& map = member.map();
   duties.version = static_cast<std::uint32_t>(map.version);
+  duties.pace = member.tokens().pace();
   if (member.phase() != MemberPhase::kOusted)
     duties.own_word = endpoint_word_of(member, {member.self().id, lcore});
   for (std::uint32_t i = 0; i < kSlotCount; ++i) {
@@ -75,6 +76,7 @@ void fill_duties(const Member& member, Duties& duties, std::uint16_t lcore) {
     duty.state = mine ? DutyState::kServed : DutyState::kForeign;
     duty.handed_over = entry.handed_over;
     duty.epoch = entry.epoch;
+    duty.first_token = mine ? map.first_token : 0;
     duty.leases_until_tai_ns = entry.leases_until_tai_ns;
     duty.owner = endpoint_word_of(member, entry.owner);
   }

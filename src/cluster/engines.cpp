@@ -25,14 +25,16 @@ bool ends_a_tenure(const Duties& before, const Duties& after) {
                              });
 }
 
-// Returns the slots that wait: those that begin a tenure, and those that waited before.
-SlotSet await_kept(const Duties* before, bool has_kept, Duties& after) {
+// A tenure that goes on keeps its first token. Returns the slots that wait for their kept locks:
+// those that begin a tenure, and those that waited before.
+SlotSet carry_over(const Duties* before, bool has_kept, Duties& after) {
   SlotSet awaiting;
   for (std::size_t slot = 0; slot < kSlotCount; ++slot) {
     SlotDuty& duty = after.slots[slot];
     if (duty.state == DutyState::kForeign) continue;
     const bool goes_on = before != nullptr && before->slots[slot].state != DutyState::kForeign &&
                          before->slots[slot].epoch == duty.epoch;
+    if (goes_on) duty.first_token = before->slots[slot].first_token;
     awaiting[slot] = duty.awaits_kept = goes_on ? before->slots[slot].awaits_kept : has_kept;
   }
   return awaiting;
@@ -96,7 +98,7 @@ void Engines::set_duties(const Member& member, bool has_kept) {
     auto duties = std::make_unique<Duties>();
     fill_duties(member, *duties, static_cast<std::uint16_t>(i));
     if (!lcores_[i].engine->options().clustered) duties->version = 0;  // clients need no map
-    awaiting_kept_ |= await_kept(lcores_[i].duties->get(), has_kept, *duties);
+    awaiting_kept_ |= carry_over(lcores_[i].duties->get(), has_kept, *duties);
     finish_sweep_for(*duties, i);
     DutyTask task(duties.get());
     lcores_[i].run(task);

@@ -93,7 +93,10 @@ wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_ke
   // Before its first session nobody can know this incarnation's epoch either.
   const bool is_first = ledger_.sessions.used() == (ledger_.kept.keeper() == kNil ? 0 : 1);
   const std::uint32_t known = ledger_.options.epoch - (is_first ? 1 : 0);
-  if (ledger_.options.past_unconfirmed && context.client_epoch > known &&
+  const auto [first_skipped, skipped_end] = ledger_.options.skipped_epochs;
+  const bool is_skipped =
+      context.client_epoch >= first_skipped && context.client_epoch < skipped_end;
+  if (ledger_.options.past_unconfirmed && (context.client_epoch > known || is_skipped) &&
       ledger_.keyring.may_lock(client_id)) {
     out_.gauges.unknown_epoch.set(context.client_epoch);
     authority_.ownership.stop_granting();
@@ -467,7 +470,7 @@ void Engine::update_gauges(const ClockReading& now) {
   out_.gauges.waiters.set(ledger_.waiters());
   out_.gauges.pooled_claims.set(ledger_.locks.claims_in_use());
   out_.gauges.holders.set(ledger_.holders());
-  out_.gauges.tokens_given.set(authority_.ownership.tokens_given());
+  out_.gauges.tokens_used.set(authority_.ownership.tokens_used());
   ledger_.locks.expire_reserve(now.tai.earliest);
   out_.gauges.places_kept.set(ledger_.locks.reserve().kept());
   const SlotOwnership& ownership = authority_.ownership;

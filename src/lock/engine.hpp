@@ -7,7 +7,7 @@
 //    the lease end of its session;
 //  - a kept lock stays taken until its time, whatever becomes of its holder's session;
 //  - a request slot's sequence number acts once; repeats get the same answer;
-//  - tokens rise, over all locks, and across restarts by the epoch in their high bits;
+//  - a lock's tokens rise, also across restarts and owners;
 //  - waiters are served in order of arrival;
 //  - while the clock is LOST, nothing is granted or extended. A lease expires only if the clock
 //    still has a bound, however wide, whose `earliest` is past the lease end;

@@ -45,7 +45,7 @@ struct EngineGauges {
   Counter advances_expired;    // total: run out unused
   Counter places_kept;         // queue places reserved for locks about to be contended
   Counter lock_events_lost;    // total
-  Counter tokens_given;        // total, of the 2^40 that one epoch has
+  Counter tokens_used;         // of the 2^40 that one epoch has
   Counter ready;               // 0 while leases of the previous incarnation may run
   Counter ready_after_tai_ns;  // until then; 0: there are none
   Counter any_lock_tai_ns;     // until then, those leases hold up more than some named locks

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "src/base/time.hpp"
@@ -15,10 +16,6 @@
 namespace driftlock {
 
 class RosterCopy;
-
-// A fencing token is an epoch followed by a counter of this many bits.
-inline constexpr int kTokenCounterBits = 40;
-inline constexpr int kDoubleBits = 53;  // jq, awk and JavaScript read a token as a double
 
 // A key that other nodes, or this one before a rotation, may have signed tickets with.
 struct FormerTicketKey {
@@ -54,7 +51,8 @@ struct EngineOptions {
   Nanoseconds ready_after_tai_ns = kLongAgo;
   // Nothing shows that the state directory is the newest: a client may know of a later epoch.
   bool past_unconfirmed = false;
-  std::uint64_t first_token = 1;  // within the epoch
+  // The epochs that this start has skipped for that reason, from the first to the end.
+  std::pair<std::uint32_t, std::uint32_t> skipped_epochs;
   // The engine tells clients of a slot map, and serves no slot before set_duties(). Otherwise it is
   // the only owner, and may do without duties.
   bool clustered = false;

@@ -78,10 +78,12 @@ std::uint32_t Holds::reissue(std::uint32_t claim, std::uint32_t waited_us) {
     if (slot.state != SlotState::kAnswered || slot.status != wire::Status::kOk) continue;
     if (slot.op == wire::Op::kAcquire && held_under(slot) == before) {
       slot.reissued_low = static_cast<std::uint32_t>(holder.token);
+      ledger_.far_tokens.note(slot.granted.token, holder.token);
     } else if (slot.op == wire::Op::kAcquireGroup && slot.group != kNil) {
       ledger_.groups.note_reissued(slot.group, before, holder.token);
     }
   }
+  ledger_.far_tokens.note(holder.token, before);
   return static_cast<std::uint32_t>(before);
 }
 

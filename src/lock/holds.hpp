@@ -69,13 +69,10 @@ class Holds {
 
   // The hold goes on under a new token. Returns the low half of the old one.
   [[nodiscard]] std::uint32_t reissue(std::uint32_t claim, std::uint32_t waited_us = 0);
-  // The current token of the hold that this request slot's acquire was granted. Tokens rise, so the
-  // low half of a newer one identifies it.
-  [[nodiscard]] static std::uint64_t held_under(const RequestSlot& slot) {
-    constexpr std::uint64_t kHalf = std::uint64_t{1} << 32;
+  // The current token of the hold that this request slot's acquire was granted.
+  [[nodiscard]] std::uint64_t held_under(const RequestSlot& slot) const {
     if (slot.reissued_low == kNil) return slot.granted.token;
-    const std::uint64_t token = slot.granted.token / kHalf * kHalf + slot.reissued_low;
-    return token < slot.granted.token ? token + kHalf : token;
+    return ledger_.far_tokens.after(slot.granted.token, slot.reissued_low);
   }
 
  private:

@@ -43,7 +43,7 @@ EngineOptions Node::engine_options() const {
   engine.ready_after_tai_ns = life_->leases_before().of_all();
   engine.takes_segments = options_.port.kind == "socket";
   engine.past_unconfirmed = life_->past_unconfirmed();
-  engine.first_token = life_->floor().first_token;
+  engine.skipped_epochs = {life_->epoch() - life_->epochs_skipped(), life_->epoch()};
   choose_ticket_keys(*life_, cluster_keyring_.for_tickets(), engine);
   return engine;
 }

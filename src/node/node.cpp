@@ -351,6 +351,7 @@ NodeView Node::view() {
           .reload_keys = [this] { return reload_keys(); },
           .edited_options = [this] { return edited_options(); },
           .disk_trouble = [this] { return horizon_->trouble(); },
+          .tokens_end = [this] { return life_->tokens_end(); },
           .why_past_unknown = life_->why_past_unknown(),
           .rehearsal = rehearsal_,
           .gossip = gossip_.get(),
@@ -413,10 +414,10 @@ bool Node::has_turned() {
 
 bool Node::has_tokens() const {
   constexpr std::uint64_t kSpare = std::uint64_t{1} << 36;  // hours, at a million grants a second
-  return std::all_of(lcores_.begin(), lcores_.end(), [](const auto& lcore) {
-    const std::uint64_t given = lcore->engine->gauges().tokens_given.read();
-    return given + kSpare < std::uint64_t{1} << kTokenCounterBits;
-  });
+  std::uint64_t used = 0;
+  for (const auto& lcore : lcores_)
+    used = std::max(used, lcore->engine->gauges().tokens_used.read());
+  return used + kSpare < tokens_end_of(0);
 }
 
 std::string Node::why_ended() const {

@@ -84,7 +84,9 @@ void Node::open_single() {
       SingleThread::Parts{*life_, lcores_, news_, options_.port.kind == "dpdk", now,
                           [this] { return horizon_->on_disk(); }},
       cluster::SingleStart{client_record(options_, life_->epoch()), life_->earlier_leases(),
-                           std::exchange(kept_before_, {}), std::exchange(former_rosters_, {})});
+                           std::exchange(kept_before_, {}), std::exchange(former_rosters_, {}),
+                           life_->token_start(), life_->may_be_outdated(),
+                           life_->epochs_skipped()});
 }
 
 Status Node::open_cluster() {
@@ -106,19 +108,18 @@ Status Node::open_cluster() {
        .identity = {life_->home(), start_},
        .map_version = life_->map_version_before(),
        .leases_before_end_tai_ns = life_->leases_before().last(),
-       .unknown_epoch = life_->floor().epoch,
+       .tokens_end = life_->tokens_end(),
        .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
        .voters = former_peers_.voters(),
        .steps = life_->steps_before(),
        .horizon_written_ns = life_->written_before_boot(),
-       .founding_epoch = life_->founding_epoch(),
+       .may_be_outdated = life_->may_be_outdated(),
        .keys = cluster_keys_,
        .kept_alone = kept_before_.records,
        .lcores = lcores_,
        .now = [this] { return clock_->now(); },
        .disk_horizon = [this] { return horizon_->on_disk(); },
-       .epoch_seen = [this](std::uint32_t epoch,
-                            std::uint64_t map_version) { life_->see_epoch(epoch, map_version); },
+       .remember = [this](const cluster::Remembered& past) { life_->remember(past); },
        .gossip = *gossip_,
        .socket = *peer_socket_,
        .bell = news_});

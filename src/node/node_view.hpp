@@ -74,6 +74,7 @@ struct NodeView {
   std::function<Status()> reload_keys;
   std::function<std::vector<std::string>()> edited_options;  // changes that need a restart
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can
+  std::function<std::uint64_t()> tokens_end;  // above all tokens that the node knows of
   std::string why_past_unknown;               // empty: the state directory was believed
   RehearsalSource* rehearsal = nullptr;       // null: the clock is a real one
   const GossipThread* gossip = nullptr;       // null: no gossip

@@ -16,6 +16,7 @@ void read_backup(std::string_view bytes) {
   if (!backup.ok()) return;
   DRIFTLOCK_ASSERT(Backup::decode(backup->encode()).value() == backup.value());
   DRIFTLOCK_ASSERT(backup->epoch_for_restore(1'800'000'000 * kSecond) > backup->epoch);
+  DRIFTLOCK_ASSERT(backup->tokens_end_for_restore() >= backup->tokens_end);
   cluster::KeptContent kept;
   kept.records = backup->kept;
   DRIFTLOCK_ASSERT(cluster::decode_kept_content(cluster::encode(kept)).ok());

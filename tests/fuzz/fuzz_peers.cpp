@@ -79,8 +79,6 @@ class Machine final : public ClusterHost {
   }
   void log(const Note& /*note*/) override {}
   [[nodiscard]] Nanoseconds disk_horizon() const override { return around_.now_ns + 60 * kSecond; }
-  void remember(std::uint32_t /*epoch*/, std::uint64_t /*map_version*/,
-                Nanoseconds /*horizon_ns*/) override {}
   [[nodiscard]] ClockVerdict judge_clock(bool /*owns_slots*/) override { return {}; }
   void gossip_with(const PeerList& /*peers*/) override {}
 

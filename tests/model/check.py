@@ -81,6 +81,8 @@ RUNS = [
     *(Run("two_stores", guard, False) for guard in ("NO_RENEWALS", "NO_MEMORY")),
     Run("survivor"),
     *(Run("survivor", guard, False) for guard in ("NO_SPARING", "NO_UNANSWERED")),
+    Run("tokens"),
+    *(Run("tokens", guard, False) for guard in ("NO_EPOCH_OF_DAY", "NO_LANES", "NO_STORED_END", "NO_PACE")),
 ]
 VARIANTS = [
     Run("leases", "GRACE_A=2 GRACE_B=4"),

@@ -13,6 +13,8 @@ searches = {
   'wrong_reboots': [15, 300, '--nodes 3 --faults all --wrong-reboots --kept-locks'],
   'wrong_reboots_of_two': [20, 400, '--nodes 2 --faults all --wrong-reboots'],
   'wrong_reboot_survived': [12, 100, '--nodes 3 --survive --wrong-reboots'],
+  'lost_state_1': [30, 500, '--nodes 1 --faults all --lose-state --advances'],
+  'lost_state_3': [15, 500, '--nodes 3 --faults all --lose-state --kept-locks'],
   'many_moves': [10, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
   'resume_1': [30, 300, '--nodes 1 --faults all --resume --predict act'],
@@ -33,6 +35,11 @@ foreach name, options : {
   'roster_despite_a_small_lead': '--seed 9500238 --nodes 3 --survive',
   'take_over_with_a_stalled_disk': '--seed 770104031 --nodes 3 --survive',
   'crash_just_after_a_close': '--seed 1328 --faults node-crash,client-pause --often 2',
+  'conversion_before_the_first_map': '--seed 9100329 --nodes 3 --faults none',
+  'late_grant_from_a_lane': '--seed 4 --nodes 2 --faults move,reorder --often 20',
+  'clock_set_back_with_a_failing_disk': '--seed 34 --faults all --often 3 --advances --predict act',
+  'early_grant_from_a_lane': '--seed 9200442 --nodes 2 --faults grant-moved --often 5 --keys 3 --advances',
+  'grant_repeated_after_its_move': '--seed 9300001 --nodes 3 --faults all --advances --kept-locks',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')

@@ -13,7 +13,7 @@ unit_modules = {
       ['deadlock', 'engine_access', 'engine_advance', 'engine_cluster', 'engine_comeback', 'engine_ended_requests',
        'engine_held', 'engine_kept', 'engine_modes', 'engine_orders', 'engine_parts', 'engine_reports',
        'engine_restart', 'engine_resume',
-       'engine_roles', 'engine_roster', 'engine_sticky', 'engine', 'lease_horizon', 'lock_table', 'open_gate',
+       'engine_roles', 'engine_roster', 'engine_sticky', 'engine', 'lease_horizon', 'lock_table', 'open_gate', 'tokens',
        'timer_wheel'],
       [datapath_dep]],
     'client': [
@@ -45,7 +45,7 @@ unit_modules = {
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
        'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_two_stores', 'cluster_values',
        'local_store', 'move_pace', 'single_node',
-       'cluster_vouching', 'kept_deadlines', 'kept_formats', 'steady_time'],
+       'cluster_vouching', 'kept_deadlines', 'kept_formats', 'steady_time', 'token_floor'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'gossip_socket', 'key_file', 'network', 'numa', 'polling', 'port'],

@@ -128,7 +128,7 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 		}
 	case opRelease:
 		if r.flags = flagHeldNoMore; o.onDone != nil && k.early.expect(o.hold) {
-			r.flags |= flagGrantAgain
+			r.flags |= flagGrantAgain | flagKnowsLanes
 		}
 		if o.hold != nil && o.hold.isOverlong {
 			r.flags |= flagOverlong

@@ -1,5 +1,7 @@
 #include "src/client/routing/owner_map.hpp"
 
+#include <utility>
+
 #include "src/wire/map_runs.hpp"
 
 namespace driftlock::client {
@@ -43,7 +45,7 @@ bool OwnerMap::take(std::uint32_t version, std::vector<std::uint8_t> bytes) {
   }
   for (std::size_t i = 0; i < kSlotCount; ++i) {
     const std::size_t place = wire::load<std::uint16_t>(places + 2 * i);
-    learn_owner(i, owners[place], wire::load<std::uint32_t>(epochs + 4 * i));
+    learn_owner(i, owners[place], wire::load<std::uint32_t>(epochs + 4 * i), version);
   }
   version_ = version;
   return true;
@@ -51,19 +53,22 @@ bool OwnerMap::take(std::uint32_t version, std::vector<std::uint8_t> bytes) {
 
 void OwnerMap::take_redirect(const LockName& name, const wire::RedirectReply& redirect) {
   learn_owner(slot_of({name.namespace_id, {name.bytes.data(), name.length}}),
-              addresses_.endpoint(redirect.owner), static_cast<std::uint32_t>(redirect.epoch));
+              addresses_.endpoint(redirect.owner), static_cast<std::uint32_t>(redirect.epoch),
+              redirect.map_version);
   version_ = std::max(version_, 1U);
   version_told_ = redirect.map_version;
 }
 
 void OwnerMap::take_lone_node(const Endpoint& node, std::uint32_t epoch) {
-  for (std::size_t i = 0; i < kSlotCount; ++i) learn_owner(i, node, epoch);
+  for (std::size_t i = 0; i < kSlotCount; ++i) learn_owner(i, node, epoch, version_ + 1);
 }
 
-void OwnerMap::learn_owner(std::size_t slot, const Endpoint& owner, std::uint32_t epoch) {
+void OwnerMap::learn_owner(std::size_t slot, const Endpoint& owner, std::uint32_t epoch,
+                           std::uint32_t version) {
   owners_[slot] = owner;
-  if (epochs_[slot] != epoch) reowned_[slot] = true;
-  epochs_[slot] = epoch;
+  if (std::exchange(epochs_[slot], epoch) == epoch) return;
+  reowned_[slot] = true;
+  learned_with_[slot] = std::max(learned_with_[slot], version);
 }
 
 }  // namespace driftlock::client

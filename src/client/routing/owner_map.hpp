@@ -34,6 +34,10 @@ class OwnerMap {
   [[nodiscard]] bool splits(std::span<const GroupMember> group) const;
   [[nodiscard]] OwnerAddresses& addresses() { return addresses_; }
 
+  // False if the slot's epoch was known with that version of the map, or with an earlier one.
+  [[nodiscard]] bool may_have_changed_since(std::size_t slot, std::uint32_t version) const {
+    return version < learned_with_[slot];
+  }
   // Whether the slot has got a new epoch since the last forget_changes().
   [[nodiscard]] bool has_changed(std::size_t slot) const { return reowned_[slot]; }
   void forget_changes() { reowned_.reset(); }
@@ -45,11 +49,13 @@ class OwnerMap {
   void take_lone_node(const Endpoint& node, std::uint32_t epoch);
 
  private:
-  void learn_owner(std::size_t slot, const Endpoint& owner, std::uint32_t epoch);
+  void learn_owner(std::size_t slot, const Endpoint& owner, std::uint32_t epoch,
+                   std::uint32_t version);
 
   OwnerAddresses addresses_;
   std::array<Endpoint, kSlotCount> owners_{};
   std::array<std::uint32_t, kSlotCount> epochs_{};
+  std::array<std::uint32_t, kSlotCount> learned_with_{};  // the version that told the epoch
   std::bitset<kSlotCount> reowned_;
   std::uint32_t version_ = 0;
   std::uint32_t version_told_ = 0;

@@ -97,14 +97,26 @@ std::size_t Reclaims::locks_moving() const {
   return count;
 }
 
+// Whether the grant is from the map's owner or from a later one, whatever address it came from. A
+// token from a lane is below its epoch's range, so then only the version of the map tells. A former
+// owner may repeat its grant with the newest version.
+bool Reclaims::is_current(const Link& link, std::uint32_t slot, std::uint64_t token,
+                          std::uint32_t map_version) const {
+  const OwnerMap& map = router_.map();
+  if (map.version() == 0 || token >> 40U >= map.epoch(slot)) return true;
+  const bool may_own = map.owners()[slot] == link.endpoint ||
+                       map_version > std::max(map.version(), map.version_told());
+  return may_own && map_version != 0 && !map.may_have_changed_since(slot, map_version);
+}
+
 // Moves each hold to the session with its slot's owner. Later operations on the hold follow it.
 void Reclaims::move_held(const LocalTime& now) {
   std::list<MovingLock> moving;
   for (const auto& link : router_.links()) {
     const auto has_moved = [&](const wire::AcquireRequest& record, std::uint64_t token) {
       const std::uint32_t slot = slot_of({record.namespace_id, record.key_bytes()});
-      // A grant of the map's owner or of a later one stays, whatever address it came from.
-      if (router_.map().version() == 0 || token >> 40U >= router_.map().epoch(slot)) return false;
+      const HeldLock* held = link->core().held().find(token);
+      if (is_current(*link, slot, token, held == nullptr ? 0 : held->granted_under)) return false;
       // A new epoch ends the hold in this session, even if the slot is back here or its owner
       // has no address. Renewals here must not extend it any more.
       const Endpoint& owner = router_.map().owners()[slot];
@@ -127,8 +139,7 @@ void Reclaims::move_late_grant(Link& link, const LockName& name, std::uint64_t t
                                const wire::Reply& reply, const LocalTime& now) {
   if (router_.map().version() == 0) return;
   const std::uint32_t slot = slot_of({name.namespace_id, {name.bytes.data(), name.length}});
-  if (token >> 40U >= router_.map().epoch(slot))
-    return;  // granted by the map's owner, or a later one
+  if (is_current(link, slot, token, reply.map_version)) return;
   const bool elsewhere =
       router_.map().owners()[slot].udp_port != 0 && router_.map().owners()[slot] != link.endpoint;
   const bool reowned =

@@ -56,6 +56,8 @@ class Reclaims {
 
  private:
   [[nodiscard]] bool are_over() const;
+  [[nodiscard]] bool is_current(const Link& link, std::uint32_t slot, std::uint64_t token,
+                                std::uint32_t map_version) const;
   void rehome(const MovingLock& lock, const LocalTime& now);
   void abandon_hold(const MovingLock& lock, const LocalTime& now);
   void check_suspended(const LocalTime& now);

@@ -42,6 +42,7 @@ bool EarlyLocks::receive_on_release(const wire::Request& release, const wire::Re
   }
   EarlyLock& early = found->second;
   early.grant = {reply.next_token, reply.next_ticket};
+  early.map_version = reply.map_version;
   early.arrived_ns = now.local_ns;
   early.until_ns = kNever;
   return true;

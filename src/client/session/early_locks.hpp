@@ -27,6 +27,7 @@ class EarlyLocks {
     Nanoseconds arrived_ns = 0;
     Nanoseconds until_ns = 0;  // kNever: as long as the lease
     std::uint64_t after = 0;   // the token that was released; `grant` is empty until the answer
+    std::uint32_t map_version = 0;  // in that answer
   };
 
   EarlyLocks(HeldLocks& held, Outbox& outbox, const SessionLease& lease)

@@ -61,7 +61,7 @@ bool HeldLocks::shuts_out(const Operation& operation) const {
 
 std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, wire::Grant grant,
                                            const std::shared_ptr<LeaseView>& lease,
-                                           const LocalTime& now) {
+                                           const LocalTime& now, std::uint32_t map_version) {
   if (HeldLock* held = find(newest(grant.token)); held != nullptr) {
     ++held->depth;
     // The hold is exclusive at the node, whichever acquire was answered first.
@@ -76,6 +76,7 @@ std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, w
   if (!ended_exclusive_.empty() && std::erase(ended_exclusive_, grant.token) != 0)
     held.record.mode = wire::Mode::kExclusive;
   held.ticket = grant.ticket;
+  held.granted_under = map_version;
   held.since_local_ns = now.local_ns;
   held.view = new_view(lease);
   return held.view;

@@ -42,6 +42,7 @@ struct HeldLock {
   EarlyUse early = EarlyUse::kNone;
   Nanoseconds confirm_at_ns = kNever;
   std::uint32_t used_after_us = 0;
+  std::uint32_t granted_under = 0;    // the map version in its grant; 0: not known
   std::uint32_t reclaimed_under = 0;  // the map version in the answer to its last reclaim
 };
 
@@ -94,7 +95,8 @@ class HeldLocks {
 
   // Records a grant. A token that is already held means re-entry.
   std::shared_ptr<LockView> grant(const wire::AcquireRequest& record, wire::Grant grant,
-                                  const std::shared_ptr<LeaseView>& lease, const LocalTime& now);
+                                  const std::shared_ptr<LeaseView>& lease, const LocalTime& now,
+                                  std::uint32_t map_version = 0);
   HeldLock& add(const MovingLock& lock);
   void erase(std::uint64_t token) {
     const auto found = held_.find(token);

@@ -90,11 +90,13 @@ std::optional<Completion> Locking::take_early_grant(const Operation& operation,
   completion.reply = answer_to(wire::as<wire::Request>(early->record), wire::Status::kOk);
   completion.reply.token = early->grant.token;
   completion.reply.ticket = early->grant.ticket;
+  completion.reply.map_version = early->map_version;
   constexpr Nanoseconds kUntoldMaxNs = 50 * kMillisecond;  // a query does not show the hold before
   const bool ends = early->until_ns != kNever;
   completion.reply.lease_end_ns = ends ? early->end_ns : lease_.end_ns();
   completion.reply.term_ns = lease_.term_ns();
-  completion.lock = held_.grant(early->record, early->grant, lease_.view(), now);
+  completion.lock =
+      held_.grant(early->record, early->grant, lease_.view(), now, early->map_version);
   completion.lock->hold_until(early->until_ns);
   held_.note_early_use(early->grant.token,
                        now.local_ns + (ends ? (early->until_ns - now.local_ns) / 4 : kUntoldMaxNs),
@@ -163,7 +165,7 @@ void Locking::note_grants(const Flight& flight, const wire::Reply& reply, Comple
   std::shared_ptr<LockView> lock;
   if (record.op == wire::Op::kAcquire) {
     lock = held_.grant(wire::as<wire::AcquireRequest>(record), {reply.token, reply.ticket},
-                       lease_.view(), now);
+                       lease_.view(), now, reply.map_version);
     if (unwanted) give_back(name_in(record), reply.token);
   } else if (record.op == wire::Op::kConvert) {
     lock = held_.convert(wire::token_of(record), record.mode, {reply.token, reply.ticket});
@@ -179,7 +181,7 @@ void Locking::note_grants(const Flight& flight, const wire::Reply& reply, Comple
       member.namespace_id = name.namespace_id;
       member.key_length = name.length;
       member.key = name.bytes;
-      auto view = held_.grant(member, flight.grants[i], lease_.view(), now);
+      auto view = held_.grant(member, flight.grants[i], lease_.view(), now, reply.map_version);
       if (told != nullptr) told->group.push_back({flight.grants[i].token, std::move(view)});
       if (unwanted) give_back(name, flight.grants[i].token);
     }

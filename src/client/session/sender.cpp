@@ -215,7 +215,7 @@ void Sender::mark_sent(Flight& flight, const LocalTime& now) {
     } else if (flight.record.op == wire::Op::kRelease) {
       wire::as<wire::ReleaseRequest>(flight.record).client_time_ns = now.tai_ns;
       if (locking_.early().expects_early_grant(flight.record))
-        flight.record.flags |= wire::kGrantAgain;
+        flight.record.flags |= wire::kGrantAgain | wire::kKnowsLanes;
       held_.note_release_sent(flight.record, now);
     }
   }

@@ -104,13 +104,30 @@ bool Admission::has_peer_elsewhere() {
   return true;
 }
 
+// A living owner has either run all along, or has allowed for lost tokens when it joined.
+bool Admission::finds_service_running(const ClockReading& now) const {
+  return std::ranges::any_of(peers_, [&](const auto& each) {
+    return seems_alive(each.second, now) && map_.count_of(each.first) != 0;
+  });
+}
+
+// Clients ignore a map whose version is below the one that they know, so versions follow the time
+// of day too. Clients read 32 bits of a version.
+void Admission::pass_lost_state(const ClockReading& now) {
+  constexpr std::uint64_t kVersionEach = kSecond / 4;
+  constexpr std::uint64_t kVersionMax = std::uint64_t{15} << 28;
+  past_.highest_epoch = std::max(past_.highest_epoch, context_.epoch_of_day(now));
+  const std::uint64_t version = context_.token_of_day(now) / kVersionEach;
+  if (options_.stores_map && version < kVersionMax) past_.least_version = version;
+}
+
 void Admission::begin_join(const ClockReading& now) {
   DRIFTLOCK_ASSERT(context_.phase == MemberPhase::kJoining && tenure_.serve_until() == kLongAgo);
   const bool has_map = view_.revisions().map != 0;
   self_.incarnation = std::max(self_.incarnation, joining_.incarnation());
   tenure_.want_horizon(now);
-  Unheard given = joining_.inherited(has_map, now);
-  past_.highest_epoch = std::max(past_.highest_epoch, given.epoch);
+  Unheard given{0, joining_.inherited_leases_end(has_map, now)};
+  if (joining_.may_be_outdated(has_map) && !finds_service_running(now)) pass_lost_state(now);
   const std::optional<NodeRecord>& before = joining_.predecessor();
   resumption_.absent_since(before ? before->earliest_lease_end() : kLongAgo);
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);
@@ -135,13 +152,14 @@ void Admission::begin_join(const ClockReading& now) {
         std::max({past_.leases_until_ns, past_.unrecorded_horizon_ns, *vouched_ns,
                   view_.told_renewals().horizon_elsewhere(now.tai.latest)});
   }
+  if (before) context_.tokens.outlast(*before, {now.tai.latest});
   const std::optional<SlotMap> map =
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
   CoordinatorRequest& request = tenure_.write_record(Purpose::kJoin, now);
   request.puts.push_back({context_.keys.identity(self_.id), encode(context_.identity), 0});
   if (joining_.announced(self_.id, 0))
     request.deletes.push_back(context_.keys.announcement(self_.id));
-  if (map) requests_.put_map(*map, request);
+  if (map) requests_.put_map(*map, request, now);
 }
 
 // The peers that this node waits for may be waiting too, and may all have new addresses.
@@ -211,6 +229,7 @@ std::optional<Unheard> Admission::find_unheard(const ClockReading& now) const {
   absence.misses_unrecorded = quorum_.misses_unrecorded(peers_);
   // An epoch that is not in the map may have been used in a lost state.
   if (past_.highest_epoch > map_.highest_epoch()) absence.epoch = past_.highest_epoch;
+  absence.epoch = std::max(absence.epoch, context_.epoch_of_day(now));
   return unheard_during(absence, self_, lease_.horizon_wanted() - now.tai.latest, peers_, map_,
                         now);
 }
@@ -223,7 +242,8 @@ bool Admission::agree_on_gap(const std::optional<Unheard>& unheard, const ClockR
   if (quorum_.listens(options_.ownership_ns, now)) return false;
   if (quorum_.may_propose()) {
     if (past_.skips_epochs && past_.highest_epoch < kEpochEnd / 2)
-      past_.highest_epoch += kEpochsLeftOut;
+      past_.highest_epoch =
+          std::max(past_.highest_epoch, context_.epoch_of_day(now)) + kEpochsLeftOut;
     if (unheard) resumption_.allow_for(*unheard);
     if (unheard && map_.count_of(self_.id) != 0) {
       context_.notes.add(
@@ -242,7 +262,7 @@ bool Admission::agree_on_gap(const std::optional<Unheard>& unheard, const ClockR
         "Silent nodes: " +
             ids +
             ". Start enough of them. If one is gone for good, run `driftlock cluster remove ID` "
-            "here; tokens that only it knew of may then be given again",
+            "here",
         true);
   }
   return false;

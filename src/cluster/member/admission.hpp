@@ -33,6 +33,8 @@ class Admission {
   [[nodiscard]] bool doubts_clock() const;
   [[nodiscard]] bool listens(const ClockReading& now) const;
   [[nodiscard]] bool has_peer_elsewhere();
+  [[nodiscard]] bool finds_service_running(const ClockReading& now) const;
+  void pass_lost_state(const ClockReading& now);
   void begin_join(const ClockReading& now);
   void look_for_peers(const ClockReading& now);
   [[nodiscard]] std::optional<Unheard> find_unheard(const ClockReading& now) const;

@@ -89,19 +89,18 @@ std::uint32_t Joining::incarnation() const {
   return has_predecessor() ? found_.record->incarnation + 1 : 0;
 }
 
-Unheard Joining::inherited(bool has_map, const ClockReading& now) const {
-  Unheard given{0, disk_horizon_ns_};
+Nanoseconds Joining::inherited_leases_end(bool has_map, const ClockReading& now) const {
+  Nanoseconds end_ns = disk_horizon_ns_;
   if (has_predecessor()) {
     const bool on_disk = !found_.identity.known() || found_.identity.home == self_.identity.home;
-    given.raise(
-        {0, saturating_add(found_.record->horizon_tai_ns, on_disk ? 0 : found_.record->grace_ns)});
+    end_ns = std::max(end_ns, saturating_add(found_.record->horizon_tai_ns,
+                                             on_disk ? 0 : found_.record->grace_ns));
   }
-  if (!has_map) given.raise({self_.founding_epoch, kLongAgo});
   if (!has_map && past_is_unknown()) {
     const Nanoseconds from_ns = std::min(found_.read_at_ns, now.tai.latest);
-    given.raise({self_.unknown_epoch, saturating_add(from_ns, self_.unknown_leases_ns)});
+    end_ns = std::max(end_ns, saturating_add(from_ns, self_.unknown_leases_ns));
   }
-  return given;
+  return end_ns;
 }
 
 std::optional<SlotMap> map_for_join(const SlotMap& current, bool has_map, const NodeRecord& self,

@@ -50,8 +50,12 @@ class Joining {
   [[nodiscard]] bool must_announce(std::int64_t record_revision) const;
   // An incarnation number above the one on record for this id.
   [[nodiscard]] std::uint32_t incarnation() const;
-  // The epochs and leases that earlier incarnations may have given.
-  [[nodiscard]] Unheard inherited(bool has_map, const ClockReading& now) const;
+  // The end of the leases that earlier incarnations may have given.
+  [[nodiscard]] Nanoseconds inherited_leases_end(bool has_map, const ClockReading& now) const;
+  // Whether the service may have given tokens that neither the disk nor the coordinator shows.
+  [[nodiscard]] bool may_be_outdated(bool has_map) const {
+    return self_.may_be_outdated || (!has_map && past_is_unknown());
+  }
 
  private:
   struct Announced {

@@ -11,6 +11,7 @@ namespace driftlock::cluster {
 struct KnownPast {
   std::uint32_t highest_epoch = 0;  // under which any node is known to have given tokens
   std::uint64_t map_version = 0;    // the newest that a peer, or the disk, has told of
+  std::uint64_t least_version = 0;  // of the next map that this node writes
   Nanoseconds unrecorded_horizon_ns = kLongAgo;  // told by nodes without a record
 
   // Set when the coordinator is found restored.

@@ -50,7 +50,8 @@ class Member {
   [[nodiscard]] const MoveOrder* moving() const { return giver_.moving(); }
   [[nodiscard]] Nanoseconds serve_until() const { return tenure_.serve_until(); }
   [[nodiscard]] Nanoseconds horizon() const { return tenure_.lease().horizon(); }
-  // The highest epoch that the node has heard of. It belongs on the disk.
+  [[nodiscard]] const TokenFloor& tokens() const { return context_.tokens; }
+  // The highest epoch that the node has heard of.
   [[nodiscard]] std::uint32_t highest_epoch() const { return context_.past.highest_epoch; }
 
   // While there is a reason, the node does not join. A reason that is no trouble is not reported.

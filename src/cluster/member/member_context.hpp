@@ -8,6 +8,7 @@
 
 #include "src/cluster/member/known_past.hpp"
 #include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/token_floor.hpp"
 #include "src/cluster/notes.hpp"
 #include "src/cluster/records/store_keys.hpp"
 
@@ -56,6 +57,14 @@ struct MemberContext {
     return phase == MemberPhase::kMember || phase == MemberPhase::kLeaving;
   }
   void wake(Nanoseconds at_tai_ns) { due.step_ns = std::min(due.step_ns, at_tai_ns); }
+  // A state that was lost has given no higher token. A clock that has stepped ahead, or is ahead of
+  // its peers, does not count with that lead.
+  [[nodiscard]] std::uint64_t token_of_day(const ClockReading& steady) const {
+    return token_at({steady.tai.latest + time.jumped() - time.ahead()});
+  }
+  [[nodiscard]] std::uint32_t epoch_of_day(const ClockReading& steady) const {
+    return epoch_around(token_of_day(steady));
+  }
   void was_put_back();
   void end_service(const NodeRecord& other, const std::string& why);
 
@@ -71,6 +80,7 @@ struct MemberContext {
   bool retires = false;  // see TakeOver::retire()
   Due due;
   KnownPast past;
+  TokenFloor tokens;
   Notes notes;
   MemberCounters counters;
 };

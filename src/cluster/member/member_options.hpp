@@ -19,6 +19,7 @@ struct MemberOptions {
   Nanoseconds grace_ns = 5 * kSecond;         // how long promises carry past the last confirmation
   Nanoseconds stagger_ns = 5 * kMillisecond;  // between two survivors' attempts to take over
   Nanoseconds term_default_ns = 5 * kSecond;  // of clients: the horizon stays this far ahead
+  bool stores_map = true;  // false: each start makes the map anew, with its epoch as the version
   bool rebalance = true;
   Nanoseconds rebalance_after_ns = 2 * kSecond;  // since the members last changed
   std::uint32_t move_slots_max = 128;            // in one hand-over
@@ -43,17 +44,26 @@ struct Incarnation {
   Identity identity;
   std::uint32_t epoch_seen = 0;   // no token that it knew of, or gave, has a higher one
   std::uint64_t map_version = 0;  // of the newest map that it has seen
-  // If its state is lost and the coordinator has no map either: the epoch to begin above, and how
-  // long to wait for earlier leases.
-  std::uint32_t unknown_epoch = 0;
+  std::uint64_t tokens_end = 0;   // above all tokens that it knew of
+  // If its state is lost and the coordinator has no map either: how long to wait for earlier
+  // leases.
   Nanoseconds unknown_leases_ns = 0;
   Voters voters{};
   RecentSteps steps{};
   // After a reboot: when the horizon was written, which may be any time ago. Otherwise 0.
   Nanoseconds horizon_written_ns = 0;
-  // The epoch to begin above if this node founds the cluster. A new machine cannot tell a new
-  // service from a rebuilt one.
-  std::uint32_t founding_epoch = 0;
+  // Nothing shows that the state directory is the newest. It may be a snapshot, or that of a
+  // machine which was rebuilt.
+  bool may_be_outdated = false;
+  bool needs_lanes = false;  // see TokenStart
+};
+
+// What belongs in the state directory, for the next Incarnation.
+struct Remembered {
+  std::uint32_t epoch = 0;
+  std::uint64_t map_version = 0;
+  std::uint64_t tokens_end = 0;
+  bool has_joined = false;  // `epoch` allows for a state directory that was outdated
 };
 
 }  // namespace driftlock::cluster

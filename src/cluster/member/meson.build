@@ -15,5 +15,6 @@ member_sources = files(
   'store_view.cpp',
   'take_over.cpp',
   'tenure.cpp',
+  'token_floor.cpp',
   'told_renewals.cpp',
   'vouching.cpp')

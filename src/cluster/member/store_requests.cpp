@@ -67,7 +67,7 @@ CoordinatorRequest& StoreRequests::begin_map_change(Purpose purpose, const SlotM
                                                     const ClockReading& now) {
   DRIFTLOCK_ASSERT(context_.is_member());
   CoordinatorRequest& request = ask(purpose, now);
-  put_map(map, request);
+  put_map(map, request, now);
   // Peers learn of the drain with the map, or they would give the slots back to balance it.
   if (self_.state == NodeState::kDraining && view_.recorded_state() != NodeState::kDraining) {
     request.expected.push_back({keys_.node(self_.id), revisions_.self});
@@ -76,11 +76,15 @@ CoordinatorRequest& StoreRequests::begin_map_change(Purpose purpose, const SlotM
   return request;
 }
 
-void StoreRequests::put_map(const SlotMap& map, CoordinatorRequest& request) {
+void StoreRequests::put_map(SlotMap map, CoordinatorRequest& request, const ClockReading& now) {
   DRIFTLOCK_ASSERT_IN_TESTS(may_follow(map, view_.map()));
+  map.version = std::max(map.version, context_.past.least_version);
+  const ClockNow clock(later_by(now, context_.time.jumped()));
+  map.first_token = context_.tokens.first_token_for(map, view_.map(), view_.peers(), clock);
+  std::string written = std::to_string(context_.time.stamp().tai.earliest);
+  if (map.first_token != 0) written += " " + std::to_string(map.first_token);
   request.puts.push_back({keys_.map(), encode(later_by(map, context_.time.shift_out())), 0});
-  request.puts.push_back(
-      {keys_.map_written(), std::to_string(context_.time.stamp().tai.earliest), 0});
+  request.puts.push_back({keys_.map_written(), std::move(written), 0});
   open_.begin(request.id).map = map;
 }
 

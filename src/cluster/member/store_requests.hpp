@@ -23,7 +23,8 @@ class StoreRequests {
   CoordinatorRequest& begin_read(const ClockReading& now);
   CoordinatorRequest& begin_map_change(Purpose purpose, const SlotMap& map,
                                        const ClockReading& now);
-  void put_map(const SlotMap& map, CoordinatorRequest& request);
+  // Sets the first token of the map, and may raise its version.
+  void put_map(SlotMap map, CoordinatorRequest& request, const ClockReading& now);
   void read_records();
   // A peer knows a map of that version.
   void heard_of_map(std::uint64_t version);

@@ -37,12 +37,19 @@ bool contradicts(const SlotMap& newer, const SlotMap& older) {
   return newer.version < older.version;
 }
 
-// 0 if the map's writer has not said when.
-Nanoseconds time_of_writing(const KeyValue& map, const KeyValue* written) {
+// See StoreKeys::map_written(). A field is 0 if the map's writer has not stated it.
+struct MapWritten {
   Nanoseconds time_ns = 0;
-  if (written != nullptr && written->mod_revision == map.mod_revision)
-    std::from_chars(written->value.data(), written->value.data() + written->value.size(), time_ns);
-  return time_ns;
+  std::uint64_t first_token = 0;
+};
+
+MapWritten read_written(const KeyValue& map, const KeyValue* written) {
+  MapWritten found;
+  if (written == nullptr || written->mod_revision != map.mod_revision) return found;
+  const char* const end = written->value.data() + written->value.size();
+  const char* const blank = std::from_chars(written->value.data(), end, found.time_ns).ptr;
+  if (blank != end) std::from_chars(blank + 1, end, found.first_token);
+  return found;
 }
 
 // A record that is read again counts from its first arrival. Its deadlines never fall, but they
@@ -143,7 +150,9 @@ void StoreView::read_map(const KeyValue& pair, const KeyValue* written, Nanoseco
     slot.handed_over = same ? before.handed_over : known_holders_[i];
     known_holders_.reset(i);
   }
-  const Dating dating = context_.time.date(time_of_writing(pair, written));
+  const MapWritten stated = read_written(pair, written);
+  map->first_token = stated.first_token;
+  const Dating dating = context_.time.date(stated.time_ns);
   take_map(later_by(*map, dating.shift_ns), pair.mod_revision, horizon_ns);
   map_dating_ = dating;
 }
@@ -166,6 +175,8 @@ void StoreView::take_map(const SlotMap& map, std::int64_t revision, Nanoseconds 
   map_dating_ = {};
   map_.version = map.version;
   map_.has_kept = map.has_kept;
+  map_.first_token = map.first_token;
+  context_.tokens.follow(map_, {context_.time.arrival()});
   ++map_changes_;
   revisions_.map = revision;
   past_.highest_epoch = std::max(past_.highest_epoch, map_.highest_epoch());

@@ -119,9 +119,12 @@ void TakeOver::begin(NodeId gone, const ClockReading& now) {
   given.raise({0, judge_owner(gone, now).horizon_ns});
   if (!peer.heard) given.raise(tenure_.resumption().unheard());
   // It may have served again since, in a state that the coordinator has lost.
-  if (peer.has_retired() && given.epoch < kEpochEnd / 2)
-    given.raise({map_.highest_epoch() + kEpochsLeftOut / 4, lease_.horizon_wanted()});
+  if (peer.has_retired() && given.epoch < kEpochEnd / 2) {
+    const std::uint32_t epoch = std::max(map_.highest_epoch(), context_.epoch_of_day(now));
+    given.raise({epoch + kEpochsLeftOut / 4, lease_.horizon_wanted()});
+  }
   past_.highest_epoch = given.epoch;
+  context_.tokens.outlast(peer.record, {now.tai.latest});
   const SlotMap map = failed_over(map_, gone, survivors, given);
   CoordinatorRequest& request = requests_.begin_map_change(Purpose::kTakeOver, map, now);
   request.expected.push_back({context_.keys.node(gone), peer.mod_revision});

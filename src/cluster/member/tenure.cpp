@@ -75,6 +75,7 @@ CoordinatorRequest& Tenure::write_record(Purpose purpose, const ClockReading& no
   self_.majority = majority_to_record(now);
   if (self_.majority != kLastOfTwo) resumption_.expect_rival();
   lease_.extend(self_, requests_.round_trip(), now);
+  self_.tokens_end = std::max<std::uint64_t>(context_.tokens.end_at({self_.lease_end_tai_ns}), 1);
   CoordinatorRequest& request = requests_.ask(purpose, now);
   request.expected.push_back({context_.keys.node(self_.id), view_.revisions().self});
   request.puts = {{context_.keys.node(self_.id), encode(as_written(self_, context_.time)), 0}};

@@ -50,8 +50,10 @@ std::string long_name(const NodeRecord& record) {
   for (const std::uint32_t key : record.keys) more.put(key);
   if (record.majority != 0 || record.keeps_locks) more.put(record.majority);
   if (record.keeps_locks) more.put(std::uint8_t{1});
-  if (record.keeps_locks && record.written_ns != 0)
+  if (record.keeps_locks && record.written_ns != 0) {
     more.put(record.written_ns).put(record.shift_ns).put(record.spread_ns);
+    if (record.tokens_end != 0) more.put(record.tokens_end);
+  }
   Writer ipv6;
   for (const auto field : kIpv6Fields) {
     for (const std::uint8_t byte : record.*field) ipv6.put(byte);
@@ -76,6 +78,7 @@ bool shorten_name(NodeRecord& record) {
     for (Nanoseconds* const field : {&record.written_ns, &record.shift_ns, &record.spread_ns}) {
       if (reader.left() != 0) *field = reader.get<Nanoseconds>();
     }
+    if (reader.left() != 0) record.tokens_end = reader.get<std::uint64_t>();
     // A later version may add fields.
     return !reader.failed() && record.standing_ns >= 0 && record.spread_ns >= 0 &&
            record.shift_ns != kLongAgo;

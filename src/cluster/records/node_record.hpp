@@ -55,6 +55,8 @@ struct NodeRecord {
   Nanoseconds written_ns = 0;  // `earliest`; 0: its release does not say
   Nanoseconds shift_ns = 0;    // the times here, less the writer's steady time
   Nanoseconds spread_ns = 0;   // the times here may be late by this much
+  // Above all its tokens until its lease ends. 0: its release has no lanes of tokens.
+  std::uint64_t tokens_end = 0;
 
   // Rises with every renewal of one incarnation, and is the same at every node.
   [[nodiscard]] Nanoseconds renewal() const { return saturating_add(lease_end_tai_ns, -shift_ns); }

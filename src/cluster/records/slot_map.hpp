@@ -1,7 +1,7 @@
 // SlotMap: who owns which slot, under which epoch. A plain value; the one in force is what the
 // coordinator holds, changed by compare-and-swap and by nothing else.
 //
-// Invariants, kept by the writer of a new map (member.hpp): `version` rises by one with every map.
+// Invariants, kept by the writer of a new map (member.hpp): `version` rises with every map.
 // A slot's epoch rises with every new owner or incarnation. No two owners ever share an epoch, even
 // for different slots (NewEpochs), because clients identify locks by token. No former owner has
 // promised a lease past leases_until.
@@ -38,7 +38,7 @@ inline constexpr std::uint32_t kEpochEnd = 1U << 23;
 
 struct SlotEntry {
   OwnerEndpoint owner;
-  std::uint32_t epoch = 0;  // in the high bits of its tokens; below 2^23
+  std::uint32_t epoch = 0;  // below 2^23
   // The latest end of any lease from a former owner. Holders may reclaim until `earliest` is past
   // it.
   Nanoseconds leases_until_tai_ns = kLongAgo;
@@ -58,6 +58,9 @@ struct SlotMap {
   std::array<SlotEntry, kSlotCount> slots;
   // The coordinator may have kept locks, which a new owner must load. Once set, it stays set.
   bool has_kept = false;
+  // Where the tokens begin for an owner that gains a slot; 0: in the range of the slot's epoch. It
+  // is stored beside the map (StoreKeys::map_written()), so an earlier release drops it.
+  std::uint64_t first_token = 0;
 
   [[nodiscard]] std::uint32_t count_of(NodeId node) const;
   [[nodiscard]] std::uint32_t highest_epoch() const;

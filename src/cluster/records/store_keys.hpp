@@ -11,7 +11,8 @@ struct StoreKeys {
   std::string prefix;  // ends in '/'
 
   [[nodiscard]] std::string map() const { return prefix + "map"; }
-  // When the map of the same revision was written. Earlier versions refuse a longer map.
+  // When the map of the same revision was written, and its first token if it has one. Earlier
+  // versions refuse a longer map.
   [[nodiscard]] std::string map_written() const { return prefix + "map_written"; }
   [[nodiscard]] std::string nodes() const { return prefix + "nodes/"; }  // all records
   [[nodiscard]] std::string node(NodeId id) const { return nodes() + std::to_string(id); }

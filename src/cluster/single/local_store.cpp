@@ -43,11 +43,14 @@ void LocalStore::erase(const std::string& key) {
   changes_.push_back(deletion_of(decode_stored_hold(found.mapped().value)->token));
 }
 
-void LocalStore::load(const KeptContent& file, const ClockNow& now, const Uptime& uptime) {
+// Skipped epochs must not look like a gap. Half a gap stays, so the engine stores the record anew.
+void LocalStore::load(const KeptContent& file, const ClockNow& now, const Uptime& uptime,
+                      std::uint32_t epochs_skipped) {
   DRIFTLOCK_ASSERT(revision_ == 1);
   const Duration to_steady = steps_since(file, now, uptime) - now.steps();
   for (const std::string& record : file.records) {
-    const StoredHold hold = later_by(record, to_steady);
+    StoredHold hold = later_by(record, to_steady);
+    hold.highest_epoch += epochs_skipped - std::min(epochs_skipped, kEpochGapMin / 2);
     put(keys_.kept(slot_of(hold.name()), hold.token), encode(hold));
   }
 }

@@ -29,7 +29,8 @@ class LocalStore final : public Coordinator {
 
   // Both fill the store before the first request.
   void put(const std::string& key, std::string value);
-  void load(const KeptContent& file, const ClockNow& now, const Uptime& uptime);
+  void load(const KeptContent& file, const ClockNow& now, const Uptime& uptime,
+            std::uint32_t epochs_skipped = 0);
 
   void begin(const CoordinatorRequest& request) override;
   [[nodiscard]] bool next(CoordinatorAnswer& answer) override;

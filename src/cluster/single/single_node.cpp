@@ -24,6 +24,7 @@ ClusterNodeOptions alone(const EngineOptions& engine, const Slicing& slicing) {
                      .renew_ns = kDayNs,
                      .grace_ns = 3650 * kDayNs,
                      .term_default_ns = engine.term_default_ns,
+                     .stores_map = false,
                      .rebalance = false},
           .keys = {SecretKey{}},
           .slicing = slicing,
@@ -31,9 +32,15 @@ ClusterNodeOptions alone(const EngineOptions& engine, const Slicing& slicing) {
           .store = LocalStore::kTraits};
 }
 
-Incarnation incarnation_of(NodeRecord record) {
+Incarnation incarnation_of(const SingleStart& start) {
+  NodeRecord record = start.record;
   record.id = kSingleId;
-  return {.record = record, .identity = kSingleIdentity, .epoch_seen = record.incarnation - 1};
+  return {.record = record,
+          .identity = kSingleIdentity,
+          .epoch_seen = record.incarnation - 1,
+          .tokens_end = start.tokens.given,
+          .may_be_outdated = start.may_be_outdated,
+          .needs_lanes = start.tokens.needs_lanes};
 }
 
 // A roster counts only if no incarnation has come between, and every lcore has left one.
@@ -91,8 +98,8 @@ SingleNode::SingleNode(SingleStart start, std::vector<EngineAccess> lcores, Sing
       lcores_(std::move(lcores)),
       start_(std::move(start)),
       store_({"/"}),
-      node_(alone(lcores_.front().engine->options(), slicing), incarnation_of(start_->record),
-            lcores_, *this) {
+      node_(alone(lcores_.front().engine->options(), slicing), incarnation_of(*start_), lcores_,
+            *this) {
   if (!are_of_predecessor(start_->rosters, start_->record.incarnation)) start_->rosters.clear();
   node_.hold_back(true);
 }
@@ -107,7 +114,7 @@ void SingleNode::fill_store(const ClockNow& now) {
   store_.put(keys.map(), encode(map));
   store_.put(keys.map_written(), std::to_string(now.latest().ns));  // its times are steady already
   store_.put(keys.identity(kSingleId), encode(kSingleIdentity));
-  store_.load(std::exchange(start_->kept, {}), now, host_.uptime());
+  store_.load(std::exchange(start_->kept, {}), now, host_.uptime(), start_->epochs_skipped);
   is_filled_ = true;
 }
 
@@ -115,8 +122,6 @@ void SingleNode::fill_store(const ClockNow& now) {
 void SingleNode::await_former_sessions(const ClockNow& now) {
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     const Duties& duties = **lcores_[i].duties;
-    DRIFTLOCK_ASSERT(std::ranges::count(duties.slots, lcores_[i].engine->options().epoch,
-                                        &SlotDuty::epoch) != 0);
     RestartTask task({start_->leases.horizon.of_all()},
                      window_for(i, lcores_.size(), duties, start_->rosters, now.latest()));
     lcores_[i].run(task);

@@ -14,6 +14,7 @@
 
 #include "src/cluster/cluster_node.hpp"
 #include "src/cluster/single/local_store.hpp"
+#include "src/cluster/single/token_start.hpp"
 #include "src/lock/failover/horizon_plan.hpp"
 
 namespace driftlock::cluster {
@@ -28,6 +29,7 @@ class SingleHost {
   [[nodiscard]] virtual SteadyInstant disk_horizon() const = 0;
   // False if there is no memory for it.
   [[nodiscard]] virtual bool record_fallback(TaiInstant horizon, TaiInstant now) = 0;
+  virtual void remember(const Remembered& /*past*/) {}
 };
 
 // The stored state that the node reads at its start.
@@ -36,6 +38,10 @@ struct SingleStart {
   EarlierLeases leases;
   KeptContent kept;
   std::vector<FormerRoster> rosters;  // by lcore; any that are not whole are left out with the rest
+  TokenStart tokens{};
+  bool may_be_outdated = false;  // see Incarnation
+  // The epochs that this start has skipped only because the state directory may be outdated.
+  std::uint32_t epochs_skipped = 0;
 };
 
 class SingleNode final : private ClusterHost {
@@ -65,6 +71,9 @@ class SingleNode final : private ClusterHost {
     if (note.trouble) host_.log(note);
   }
   [[nodiscard]] Nanoseconds disk_horizon() const override { return horizon().ns; }
+  void remember(const Remembered& past, Nanoseconds /*horizon_of_peers_ns*/) override {
+    host_.remember({past.epoch, 0, past.tokens_end, past.has_joined});
+  }
 
   void fill_store(const ClockNow& now);
   void await_former_sessions(const ClockNow& now);

@@ -62,7 +62,7 @@ std::string describe_slots(const json& cluster) {
   return lines;
 }
 
-// Which epochs there are: every change of owner makes new ones, and tokens begin with them.
+// Which epochs there are: every change of owner makes new ones.
 std::string describe_epochs(const json& cluster) {
   std::map<long, std::pair<std::string, long>> epochs;  // epoch: owner, slots
   for (const json& range : member(cluster, "ranges")) {
@@ -336,7 +336,7 @@ void add_cluster_command(CommandSyntax& parent) {
   line.option("action", own.words,
               "nodes: list the nodes (the default)\n"
               "slots: list the owners of the slots\n"
-              "epochs: list the epochs that tokens begin with\n"
+              "epochs: list the epochs of the slots\n"
               "where LOCK: name the node that serves a lock\n"
               "busiest: list the locks with the most waiters\n"
               "settled: wait until all nodes serve their shares\n"

@@ -5,5 +5,6 @@ lock_failover_lib = static_library('driftlock_lock_failover',
   'roster.cpp',
   'roster_copy.cpp',
   'slot_ownership.cpp',
+  'tokens.cpp',
   'transfers.cpp',
   dependencies: wire_dep)

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "src/base/time.hpp"
+#include "src/lock/failover/tokens.hpp"
 #include "src/wire/slots.hpp"
 
 namespace driftlock {
@@ -30,7 +31,13 @@ struct SlotDuty {
   std::uint64_t owner = 0;  // wire::endpoint_word() of the owner; 0 = unknown
   // Earlier owners may have stored kept locks. Nothing fresh is granted until they are loaded.
   bool awaits_kept = false;
+  // If not 0, the slot's tokens come from lanes, and no former owner has given this one.
+  std::uint64_t first_token = 0;
 
+  // False for the tokens of former owners.
+  [[nodiscard]] bool may_have_given(std::uint64_t token) const {
+    return token >= (first_token != 0 ? first_token : first_token_of(epoch));
+  }
   friend bool operator==(const SlotDuty&, const SlotDuty&) = default;
 };
 
@@ -38,6 +45,7 @@ struct Duties {
   std::uint32_t version = 0;   // of the map, its low 32 bits; 0: there is none
   std::uint64_t own_word = 0;  // this lcore as the map names owners; 0: unknown
   std::array<SlotDuty, kSlotCount> slots;
+  TokenPace pace;
   std::vector<std::uint8_t> map_bytes;  // what clients fetch: docs/protocol.md, "Slots"
   std::size_t ipv6_bytes = 0;           // at their end, for clients that ask with kWithIpv6
 };

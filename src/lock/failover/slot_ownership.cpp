@@ -68,6 +68,24 @@ void SlotOwnership::set_duties(const Duties* duties) {
   }
   duties_ = duties;
   review_duties();
+  follow_lanes();
+}
+
+void SlotOwnership::follow_lanes() {
+  std::bitset<kSlotCount> lanes;
+  std::uint64_t first_token = 0;
+  for (std::uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    const SlotDuty& duty = duties_->slots[slot];
+    lanes[slot] = duty.state == DutyState::kServed && duty.first_token != 0;
+    first_token = std::max(first_token, duty.first_token);
+    highest_epoch_ = std::max(highest_epoch_, duty.epoch);
+  }
+  tokens_.set_lanes(lanes, first_token);
+}
+
+bool SlotOwnership::outruns_clock(const ClockReading& now) const {
+  const SteadyInstant latest{after_setting(now.tai.latest, -leases_.jumped())};
+  return !tokens_.has_token_in_lanes_below(duties_->pace.end_at(latest));
 }
 
 void SlotOwnership::review_duties() {

@@ -2,12 +2,10 @@
 // tokens. The node tells it its duties (ownership.hpp).
 // Owned by one lcore, except for the end of service, which the cluster thread sets.
 //
-// Invariant: tokens rise: a new one is higher than every one before it, in any slot that this node
-// has served under the same epoch, and epochs rise with every incarnation and every owner.
+// Invariant: a lock's tokens rise, also over restarts and owners: see tokens.hpp.
 #pragma once
 
 #include <atomic>
-#include <bit>
 #include <bitset>
 #include <cstdint>
 #include <span>
@@ -34,7 +32,6 @@ class SlotOwnership {
         every_slot_{DutyState::kServed, false, options.epoch, options.ready_after_tai_ns},
         same_duty_(options.clustered ? &kForeign : &every_slot_),
         ready_after_ns_(options.ready_after_tai_ns),
-        next_token_(options.first_token),
         serve_until_ns_(options.clustered ? kLongAgo : kNever) {}
 
   [[nodiscard]] const SlotDuty& duty_of(const LockKey& name) const {
@@ -102,6 +99,7 @@ class SlotOwnership {
     if (now.state == ClockState::kLost) return wire::Status::kClockLost;
     if (!owns_anything(now)) return wire::Status::kWrongOwner;
     if (duty.state != DutyState::kServed || duty.awaits_kept) return wire::Status::kMoving;
+    if (duty.first_token != 0 && outruns_clock(now)) return wire::Status::kMoving;
     if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;
     return wire::Status::kOk;
   }
@@ -139,18 +137,12 @@ class SlotOwnership {
     return serves_all || serves_slot(name, now, slot);
   }
 
-  // The next fencing token for a lock. Its low half is never kNil: see Holds::held_under().
-  // A double holds every token exactly: above 2^53, the counter leaves out the values between.
+  // The next fencing token for a lock.
   [[nodiscard]] std::uint64_t new_token(std::uint32_t lock) {
-    const std::uint32_t epoch = duty_of_lock(lock).epoch;
-    if (const std::uint32_t beyond = epoch >> (kDoubleBits - kTokenCounterBits); beyond != 0)
-      next_token_ = ((next_token_ - 1) | (std::bit_ceil(beyond + 1) - 1)) + 1;
-    if (static_cast<std::uint32_t>(next_token_) == kNil) ++next_token_;
-    // The node restarts with a new epoch long before tokens run out (Node::has_tokens()).
-    DRIFTLOCK_ASSERT(next_token_ >> kTokenCounterBits == 0);
-    return (std::uint64_t{epoch} << kTokenCounterBits) + next_token_++;
+    const SlotDuty& duty = duty_of_lock(lock);
+    return duty.first_token == 0 ? tokens_.next_in(duty.epoch) : tokens_.next_in_lanes();
   }
-  [[nodiscard]] std::uint64_t tokens_given() const { return next_token_; }
+  [[nodiscard]] std::uint64_t tokens_used() const { return tokens_.used(highest_epoch_); }
 
   // The caller owns the duties. A slot whose epoch changed is answered kMoving until drop_foreign()
   // has passed all locks; see forget_returned().
@@ -183,6 +175,8 @@ class SlotOwnership {
   [[nodiscard]] Nanoseconds steady_earliest(const ClockReading& now) const {
     return after_setting(now.tai.earliest, -leases_.jumped());
   }
+  [[nodiscard]] bool outruns_clock(const ClockReading& now) const;
+  void follow_lanes();
   // For a lock in a slot whose earlier leases may still run.
   [[nodiscard]] bool is_awaited(const ClockReading& now, LockPrint lock,
                                 std::uint16_t namespace_id) const;
@@ -203,7 +197,8 @@ class SlotOwnership {
   const ReclaimWindow* restart_ = nullptr;
   const Duties* duties_ = nullptr;
   std::bitset<kSlotCount> returned_;  // had other owners meanwhile: to be emptied
-  std::uint64_t next_token_;          // the counter bits, without the epoch
+  TokenCounter tokens_;
+  std::uint32_t highest_epoch_ = 0;  // of any slot
   bool awaits_kept_ = false;
   bool stopped_ = false;
   std::atomic<Nanoseconds> serve_until_ns_;

@@ -10,13 +10,11 @@ using wire::Status;
 // The token from before a conversion, which the client may still use if the conversion was the last
 // request in its request slot.
 std::uint64_t Transfers::former_token(const Claim& holder) const {
-  constexpr std::uint64_t kHalf = std::uint64_t{1} << 32;
   for (const std::span<RequestSlot> part : ledger_.sessions.all_slots(holder.session)) {
     for (const RequestSlot& slot : part) {
       if (slot.op != wire::Op::kConvert || slot.state != SlotState::kAnswered) continue;
       if (slot.granted.token != holder.token || slot.former_low == kNil) continue;
-      const std::uint64_t former = slot.granted.token / kHalf * kHalf + slot.former_low;
-      return former < slot.granted.token ? former : former - kHalf;  // tokens rise
+      return ledger_.far_tokens.before(slot.granted.token, slot.former_low);
     }
   }
   return 0;
@@ -145,11 +143,11 @@ void Transfers::forget_answer(std::span<RequestSlot> slots, std::uint64_t token)
     const bool acquires = slot.op == wire::Op::kAcquire;
     const bool grants = acquires || slot.op == wire::Op::kConvert || slot.op == wire::Op::kReclaim;
     const bool names_it =
-        grants && (slot.granted.token == token || Holds::held_under(slot) == token);
+        grants && (slot.granted.token == token || claims_.holds.held_under(slot) == token);
     const bool reclaims_many = slot.op == wire::Op::kReclaim && slot.granted.ticket == 0;
     if (!names_it && !reclaims_many) continue;
     slot.status = Status::kWrongOwner;
-    slot.elsewhere = {0, acquires ? Holds::held_under(slot) : 0};
+    slot.elsewhere = {0, acquires ? claims_.holds.held_under(slot) : 0};
     slot.reissued_low = kNil;
   }
 }

@@ -11,8 +11,6 @@ namespace {
 
 // How often the node checks whether the holder of a value can still reclaim its lock.
 constexpr Nanoseconds kReclaimCheckNs = 200 * kMillisecond;
-// Nodes skip at least so many epochs if the store may have lost changes: docs/ownership.md.
-constexpr std::uint32_t kEpochGapMin = 256;
 
 }  // namespace
 

@@ -11,6 +11,9 @@
 
 namespace driftlock {
 
+// Nodes skip at least so many epochs if the store may have lost changes: docs/ownership.md.
+inline constexpr std::uint32_t kEpochGapMin = 256;
+
 struct StoredHold {
   std::uint64_t token = 0;
   std::uint64_t client_id = 0;

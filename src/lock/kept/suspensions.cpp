@@ -54,7 +54,7 @@ bool Suspensions::record(UnrecordedHold& fresh, const ClockReading& now) {
   if (duty.state != DutyState::kServed || duty.awaits_kept) return false;
   const Nanoseconds term_ns = ledger_.sessions.at(fresh.session).term_ns();
   const Nanoseconds resume_ns = term_ns + ledger_.resumes.within_ns(fresh.session);
-  if (fresh.token >> kTokenCounterBits == duty.epoch) {
+  if (duty.may_have_given(fresh.token)) {
     if (age_of(ledger_.locks.claim(claim).since_us, now) < std::min(term_ns / 4, kUnrecordedMaxNs))
       return false;
   } else {

@@ -72,7 +72,7 @@ bool LockOperations::was_granted(const RequestSlot& slot) {
 void LockOperations::give_back_granted(std::uint32_t session, const RequestSlot& granted,
                                        const ClockReading& now) {
   if (granted.op != wire::Op::kAcquireGroup) {
-    return claims_.holds.give_back_token(session, Holds::held_under(granted), now);
+    return claims_.holds.give_back_token(session, claims_.holds.held_under(granted), now);
   }
   const LockGroup group = ledger_.groups.at(granted.group);
   for (std::size_t i = 0; i < group.count; ++i) {
@@ -85,7 +85,7 @@ void LockOperations::give_back_granted(std::uint32_t session, const RequestSlot&
 bool LockOperations::is_moving(std::uint32_t session, const RequestSlot& granted) const {
   if (!ledger_.options.clustered) return false;
   const auto gives = [this, &granted](std::uint64_t token) {
-    if (granted.op != wire::Op::kAcquireGroup) return Holds::held_under(granted) == token;
+    if (granted.op != wire::Op::kAcquireGroup) return claims_.holds.held_under(granted) == token;
     const LockGroup& group = ledger_.groups.at(granted.group);
     for (std::size_t i = 0; i < group.count; ++i) {
       if (group.token_of(i) == token) return true;

@@ -32,7 +32,10 @@ void Engine::grant_again(std::uint32_t session, const wire::Request& request,
     return;
   }
   const LockKey name = lock_named_by(request);
-  if (!may_grant_on_release(session, name, now)) return;
+  // An earlier client would reclaim such a grant when it uses it, instead of confirming it.
+  const bool misreads = (request.flags & wire::kKnowsLanes) == 0 && ledger_.options.clustered &&
+                        authority_.ownership.duty_of(name).first_token != 0;
+  if (misreads || !may_grant_on_release(session, name, now)) return;
   wire::Status why_not = wire::Status::kOk;
   const std::uint32_t lock = ledger_.find_or_create(key_hash, name, kRwPermits, why_not);
   if (lock == kNil) return;

@@ -97,7 +97,11 @@ class LockOperations {
   [[nodiscard]] bool proves(const wire::ReclaimRequest& request, std::uint64_t client_id,
                             std::uint64_t key_hash, std::uint16_t permits) const;
   // held_as: the token that the hold has by now, if it was handed over.
-  [[nodiscard]] wire::Status may_reclaim(const wire::ReclaimRequest& request,
+  [[nodiscard]] bool stays_in(std::uint32_t session, std::uint64_t key_hash, const LockKey& name,
+                              std::uint64_t token) const;
+  [[nodiscard]] wire::Status may_confirm(std::uint32_t session, const LockKey& name,
+                                         std::uint64_t key_hash, std::uint64_t token) const;
+  [[nodiscard]] wire::Status may_reclaim(std::uint32_t session, const wire::ReclaimRequest& request,
                                          std::uint64_t key_hash, std::uint64_t held_as,
                                          const ClockReading& now) const;
   [[nodiscard]] wire::Status may_resume(std::uint32_t session, const wire::ReclaimRequest& request,

@@ -39,13 +39,36 @@ bool LockOperations::is_held(std::uint64_t key_hash, const LockKey& name,
   return lock != kNil && ledger_.holder_under(lock, token) != kNil;
 }
 
-Status LockOperations::may_reclaim(const wire::ReclaimRequest& request, std::uint64_t key_hash,
-                                   std::uint64_t held_as, const ClockReading& now) const {
+// Whether this owner has granted the hold to that session. Its reclaim then changes no lease.
+bool LockOperations::stays_in(std::uint32_t session, std::uint64_t key_hash, const LockKey& name,
+                              std::uint64_t token) const {
+  const SlotDuty& duty = authority_.ownership.duty_of(name);
+  if (duty.first_token == 0 || !duty.may_have_given(token)) return false;
+  const std::uint32_t lock = ledger_.locks.find(key_hash, name);
+  return lock != kNil && ledger_.holder_of(lock, session, token) != kNil;
+}
+
+// A token from a lane does not show its epoch. So after a change of the map, a client may reclaim a
+// hold that has stayed here.
+Status LockOperations::may_confirm(std::uint32_t session, const LockKey& name,
+                                   std::uint64_t key_hash, std::uint64_t token) const {
+  const std::uint32_t lock = ledger_.locks.find(key_hash, name);
+  const std::uint32_t own = lock == kNil ? kNil : ledger_.holder_under(lock, token);
+  if (own == kNil) return Status::kNotHeld;
+  DRIFTLOCK_MARK("reclaimed-where-it-was-granted", true);
+  return is_superseded(session, ledger_.locks.claim(own).session) ? Status::kMoving : Status::kOk;
+}
+
+Status LockOperations::may_reclaim(std::uint32_t session, const wire::ReclaimRequest& request,
+                                   std::uint64_t key_hash, std::uint64_t held_as,
+                                   const ClockReading& now) const {
   const LockKey name = lock_named_by(request);
   const SlotDuty& duty = authority_.ownership.duty_of(name);
   if (ledger_.kept.is_forced(request.token)) return Status::kNotHeld;
-  if (std::uint64_t{request.token} >> kTokenCounterBits >= duty.epoch) return Status::kDenied;
+  const bool is_own = duty.may_have_given(request.token);
+  if (is_own && duty.first_token == 0) return Status::kDenied;
   if (now.state == ClockState::kLost) return Status::kClockLost;
+  if (is_own) return may_confirm(session, name, key_hash, request.token);
   const bool released =
       !authority_.ownership.may_be_reclaimed(now, name) && !is_held(key_hash, name, held_as);
   // Every lease of the incarnation before is over, this one too.
@@ -87,9 +110,10 @@ Status LockOperations::may_resume(std::uint32_t session, const wire::ReclaimRequ
     return Status::kOk;
   }
   const SlotDuty& duty = authority_.ownership.duty_of(name);
-  if (own != kNil && token >> kTokenCounterBits == duty.epoch) return Status::kOk;
+  if (own != kNil && duty.may_have_given(token)) return Status::kOk;
   const bool has_lease = (request.flags & wire::kResumes) == 0;
-  if (has_lease && may_reclaim(request, key_hash, token, now) == Status::kOk) return Status::kOk;
+  if (has_lease && may_reclaim(session, request, key_hash, token, now) == Status::kOk)
+    return Status::kOk;
   return duty.awaits_kept ? Status::kMoving : Status::kNotHeld;
 }
 
@@ -144,13 +168,14 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   slot.status = proven == 0 ? Status::kDenied
                 : ledger_.resumes.may_resume(session_index)
                     ? may_resume(session_index, request, key_hash, now)
-                    : may_reclaim(request, key_hash, held_as, now);
+                    : may_reclaim(session_index, request, key_hash, held_as, now);
   // The slot has been away since the hold was revoked. The client is about to hear of its loss, and
   // would then leave the reclaimed hold behind.
   if (slot.status == Status::kOk && out_.losses.has(session_index, token))
     slot.status = Status::kNotHeld;
   if (slot.status != Status::kOk) return;
-  if (!authority_.leases.covers_reclaim(session_index, key_hash, name)) {
+  if (!stays_in(session_index, key_hash, name, token) &&
+      !authority_.leases.covers_reclaim(session_index, key_hash, name)) {
     slot.status = Status::kMoving;  // the client retries
     return;
   }
@@ -160,7 +185,8 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   if (lock == kNil) return;
   // Until the answer arrives, the client relies on the hold's current lease. So it must not be
   // replaced by one that a horizon has cut shorter.
-  if (const std::uint32_t own = ledger_.holder_under(lock, held_as); own != kNil) {
+  if (const std::uint32_t own = ledger_.holder_under(lock, held_as);
+      own != kNil && !stays_in(session_index, key_hash, name, token)) {
     const Nanoseconds former_ns =
         ledger_.sessions.at(ledger_.locks.claim(own).session).lease_end_ns;
     extend_lease(session_index, now);

@@ -14,6 +14,7 @@
 #include "src/lock/tables/change_log.hpp"
 #include "src/lock/tables/client_use.hpp"
 #include "src/lock/tables/descriptions.hpp"
+#include "src/lock/tables/far_tokens.hpp"
 #include "src/lock/tables/group_table.hpp"
 #include "src/lock/tables/hold_trail.hpp"
 #include "src/lock/tables/lock_table.hpp"
@@ -73,6 +74,7 @@ class Ledger {
   Vacancies vacancies;
   HoldTrail trail;
   ChangeLog changes;
+  FarTokens far_tokens;
   std::uint32_t released_hold_us = 0;  // how long the lock of the last release was held
 
   // kNil, with `why_not` set, if the lock is of another size or there is no room.

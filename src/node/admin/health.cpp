@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "src/base/time_text.hpp"
+#include "src/lock/failover/tokens.hpp"
 #include "src/node/admin/cluster_problems.hpp"
 #include "src/node/admin/etcd_answers.hpp"
 
@@ -13,6 +14,17 @@ using Weight = Problem::Weight;
 constexpr const char* kMendClock =
     "mend that machine's time daemon or its reference (`driftlock clock` there); the node takes "
     "slots again by itself";
+
+void judge_tokens(std::uint64_t tokens_end, const ClockReading& now, Problems& problems) {
+  const std::uint64_t clock = token_at({now.tai.latest});
+  if (clock == 0 || tokens_end <= clock + kTokensAheadMax) return;
+  const auto minutes = (tokens_end - clock) / (60 * kSecond);
+  problems.push_back({"tokens_ahead", Weight::kWarning,
+                      "the fencing tokens are " + std::to_string(minutes) +
+                          " minutes ahead of the clock: until it has caught up, only the stored "
+                          "state keeps them rising",
+                      "make a backup, and restore it if the state is lost"});
+}
 
 void judge_clock(const NodeView& view, const ClockReading& now, Problems& problems) {
   constexpr const char* kRemedy =
@@ -180,6 +192,7 @@ Problems judge_health(const NodeView& view) {
   } else if (now.state != ClockState::kLost && !is_ready(view.lcores)) {
     problems.push_back(earlier_leases(view));
   }
+  if (now.state != ClockState::kLost) judge_tokens(view.tokens_end(), now, problems);
   judge_tables(view, problems);
   judge_agreement(view, problems);
   if (std::optional<Problem> lack = lack_of_room(view.for_peers()))

@@ -13,11 +13,12 @@ namespace driftlock {
 
 struct Backup {
   Nanoseconds made_unix_ns = 0;
-  std::uint32_t epoch = 0;     // no token has had a higher one
-  std::string keys_file;       // the content of auth.keys_file
-  std::string cluster_key;     // the content of cluster.key_file; empty for a single node
-  std::string rotated_keys;    // see RotatedKeys; empty if there was no rotation
-  std::string etcd_authority;  // the content of cluster.etcd_authority_file, if any
+  std::uint32_t epoch = 0;       // no slot has had a higher one
+  std::uint64_t tokens_end = 0;  // above all tokens; 0: the backup's release does not say
+  std::string keys_file;         // the content of auth.keys_file
+  std::string cluster_key;       // the content of cluster.key_file; empty for a single node
+  std::string rotated_keys;      // see RotatedKeys; empty if there was no rotation
+  std::string etcd_authority;    // the content of cluster.etcd_authority_file, if any
   SharedSettings settings;
   std::map<std::uint16_t, std::string> configurations;  // in TOML, by node; a single node is 1
   std::vector<std::string> kept;                        // see kept_record.hpp
@@ -26,8 +27,9 @@ struct Backup {
 
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static Result<Backup> decode(std::string_view bytes);
-  // The epoch above which a service goes on if it is restored at that time.
+  // The epoch and the token above which a service goes on if it is restored at that time.
   [[nodiscard]] std::uint32_t epoch_for_restore(Nanoseconds unix_ns) const;
+  [[nodiscard]] std::uint64_t tokens_end_for_restore() const;
 };
 
 }  // namespace driftlock

@@ -123,6 +123,8 @@ json backup_answer(const NodeView& view) {
   json answer;
   Status added =
       view.cluster != nullptr ? add_cluster(view, backup, answer) : add_single_node(view, backup);
+  backup.tokens_end = std::max<std::uint64_t>(view.tokens_end(), 1);
+  backup.epoch = std::max(backup.epoch, epoch_around(backup.tokens_end - 1));
   if (added.ok()) added = add_keys(view, backup);
   if (!added.ok()) return {{"error", "no backup was made: " + added.error().message}};
   for (const auto& [node, file] : backup.configurations) answer["nodes"].push_back(node);

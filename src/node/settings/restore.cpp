@@ -68,11 +68,12 @@ class Restorer {
   Restorer(const Options& options, const Backup& backup) : options_(options), backup_(backup) {}
 
   // The keys come last: a node must not accept them without their revocations.
-  [[nodiscard]] Status restore(std::uint32_t epoch) {
+  [[nodiscard]] Status restore(Nanoseconds unix_ns) {
     const Result<std::unique_ptr<Life>> life =
         Life::begin(directory_, 1, "", {.wait_ns = 1, .in_cluster = true});
     if (!life.ok()) return life.error();
-    Status status = life.value()->go_on_above(epoch);
+    Status status = life.value()->go_on_above(backup_.epoch_for_restore(unix_ns),
+                                              backup_.tokens_end_for_restore());
     if (status.ok()) status = merge_kept();
     if (status.ok()) status = merge_settings();
     if (status.ok()) status = merge_rotated_keys();
@@ -203,7 +204,7 @@ Result<std::string> restore_node(const RestoreOrder& order) {
   const Result<Options> options = options_for_restore(order, backup.value());
   if (!options.ok()) return options.error();
   Restorer restorer(options.value(), backup.value());
-  Status status = restorer.restore(backup->epoch_for_restore(order.unix_ns));
+  Status status = restorer.restore(order.unix_ns);
   if (status.ok() && order.as_node != 0) {
     const bool has_password = options->cluster.etcd_endpoints.find('@') != std::string::npos;
     status = restorer.put(order.configuration, backup->configurations.at(order.as_node),

@@ -24,6 +24,7 @@
 #include "hw/os/errno_error.hpp"
 #include "src/clock/published_steps.hpp"
 #include "src/cluster/single/single_node.hpp"
+#include "src/lock/failover/tokens.hpp"
 #include "src/wire/slots.hpp"
 
 namespace driftlock {
@@ -31,8 +32,13 @@ namespace {
 
 constexpr std::size_t kRecordBytes = 4096;   // always as long: see replace_file()
 constexpr const char* kNewService = "/new";  // an operator's word, good once
-constexpr Nanoseconds kTaiOffsetNs = 37 * kSecond;
 constexpr const char* kCopied = "the state directory was copied or restored";
+
+template <typename Number>
+void raise(std::atomic<Number>& value, Number least) {
+  for (Number old = value; old < least && !value.compare_exchange_weak(old, least);) {
+  }
+}
 
 // With the second one that replace_file() has beside it.
 void remove_file(const std::string& path) {
@@ -132,6 +138,11 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
     return Error{option + "the epochs are used up"};
   life->epoch_ = life->last_epoch_ + 1;
   life->last_epoch_ += lcores;
+  if (!past.in_cluster) {
+    life->token_start_ = cluster::TokenStart::of(life->tokens_end_, life->epoch_ - 1,
+                                                 life->last_epoch_, token_at_unix(unix_ns()));
+    raise(life->tokens_end_, life->token_start_.to_record);
+  }
   const bool one_word = standby.find_first_of(" \t\n") == std::string::npos;
   if (one_word && !past.in_cluster && standby.size() < kRecordBytes / 2) life->standby_ = standby;
   // Twice: from then on both files are there, and a full disk does no harm.
@@ -163,42 +174,46 @@ void Life::judge_past() {
   // next.
   doubted_until_joined_ =
       past_.in_cluster && (!why_unknown_.empty() || (last_epoch_ == 0 && !past_.new_service));
-  if (past_.in_cluster) floor_.epoch = token_floor(unix_ns()).epoch;
-  // The package puts the file `new` on every machine, also on one that replaces a lost one.
-  if (last_epoch_ == 0 && !past_.new_service) founding_epoch_ = floor_.epoch;
-  if (unconfirmed_ && !written_before_.this_boot) allow_for_rollback();
-  if (why_unknown_.empty()) return;
-  floor_ = token_floor(unix_ns());
-  if (outdated) last_epoch_ = std::max(last_epoch_, trace->epoch);
-  if (past_.in_cluster) return;
-  last_epoch_ = std::max(last_epoch_, floor_.epoch);
+  if (outdated) {
+    last_epoch_ = std::max(last_epoch_, trace->epoch);
+    raise(tokens_end_, trace->tokens_end);
+  }
+  allow_for_lost_tokens(trace.has_value());
+  if (why_unknown_.empty() || past_.in_cluster) return;
   wait_for_unknown_leases(
       std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -up_ns()) : 0));
 }
 
-// After a boot, the disk may be a snapshot, and the time since its last record may have been used.
-// The limit keeps a clock that is years ahead from using up the epochs.
-void Life::allow_for_rollback() {
-  constexpr Nanoseconds kUnaccountedMaxNs = Nanoseconds{90} * 86'400 * kSecond;
-  if (written_before_.tai_ns == kLongAgo) return;
-  const Nanoseconds gap_ns = saturating_add(unix_ns() + kTaiOffsetNs, -written_before_.tai_ns);
-  const TokenFloor used = tokens_within(std::min(gap_ns, kUnaccountedMaxNs));
-  last_epoch_ += used.epoch;
-  floor_.first_token = used.first_token;
+// Without a trace the disk may be a snapshot. And the package puts the file `new` on every machine,
+// also on one that replaces a lost one.
+void Life::allow_for_lost_tokens(bool has_trace) {
+  const bool is_unconfirmed = last_epoch_ == 0 ? !past_.new_service : !has_trace;
+  if (is_unconfirmed || !why_unknown_.empty()) may_be_outdated_ = true;
+  if (!may_be_outdated_ || past_.in_cluster) return;
+  // The clients of a single node take the epoch of its incarnation for that of all slots.
+  const std::uint32_t epoch = std::max(last_epoch_, epoch_around(token_at_unix(unix_ns())));
+  if (why_unknown_.empty()) epochs_skipped_ = epoch - last_epoch_;
+  last_epoch_ = epoch;
+}
+
+void Life::remember(const cluster::Remembered& past) {
+  raise(tokens_end_, past.tokens_end);
+  raise(seen_epoch_, past.epoch);
+  raise(map_version_, past.map_version);
+  if (past.has_joined) may_be_outdated_ = false;
 }
 
 // No client's word uses up the epochs.
 void Life::doubt_past(std::uint64_t epoch) {
   constexpr std::uint64_t kAheadMax = 1024;
   doubted_ = true;
-  see_epoch(static_cast<std::uint32_t>(
-                std::min(epoch, std::max(epoch_, token_floor(unix_ns()).epoch) + kAheadMax)),
-            0);
+  const std::uint32_t expected = std::max(epoch_, epoch_around(token_at_unix(unix_ns())));
+  raise(seen_epoch_, static_cast<std::uint32_t>(std::min(epoch, expected + kAheadMax)));
 }
 
-Status Life::go_on_above(std::uint32_t epoch) {
+Status Life::go_on_above(std::uint32_t epoch, std::uint64_t tokens_end) {
   doubted_ = true;
-  see_epoch(epoch, 0);
+  remember({.epoch = epoch, .tokens_end = tokens_end});
   return write(horizon_before_, written_before_, false, unrecorded_);
 }
 
@@ -219,7 +234,8 @@ Status Life::record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai
 // The first version reads only the first four words, so those cover the longer leases too.
 Status Life::write(const LeaseHorizon& horizon, const Written& written, bool ended,
                    Duration unrecorded) {
-  const std::uint32_t seen = seen_epoch_.load(std::memory_order_relaxed);
+  const bool is_outdated = may_be_outdated_;  // first, because remember() clears it last
+  const std::uint32_t seen = seen_epoch_;
   const std::uint64_t map_version = map_version_.load(std::memory_order_relaxed);
   std::string text = "epoch " + std::to_string(std::max(last_epoch_, seen)) + " horizon_tai_ns " +
                      std::to_string(horizon.last()) + " map_version " + std::to_string(map_version);
@@ -240,6 +256,8 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
   // Earlier versions do not read `owed`.
   const bool owes_wait = unrecorded != Duration::zero() && !why_unknown_.empty();
   if (doubted_ || owes_wait || (doubted_until_joined_ && map_version == 0)) text += " doubted 1";
+  text += " tokens " + std::to_string(tokens_end());
+  if (is_outdated) text += " outdated 1";
   if (ended) text += " ended 1";
   text.resize(std::max(text.size(), kRecordBytes - 1), ' ');
   const Status replaced = replace_file(directory_, "life", text + "\n", 0600);
@@ -248,9 +266,11 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
       written.this_boot && written.tai_ns != kLongAgo && horizon.last() > written.tai_ns;
   write_trace(past_.trace_file,
               {std::max(last_epoch_, seen), serial_,
-               runs ? saturating_add(horizon.last(), written.up_ns - written.tai_ns) : 0, boot()});
+               runs ? saturating_add(horizon.last(), written.up_ns - written.tai_ns) : 0, boot(),
+               tokens_end()});
   if (ended && !standby_.empty()) remove_file(memory_stem());
   recorded_epoch_ = seen;
+  is_recorded_outdated_ = is_outdated;
   recorded_map_version_ = map_version;
   return done();
 }
@@ -307,6 +327,7 @@ Status Life::read() {
     return damaged(path);
   }
   horizon_before_ = LeaseHorizon(horizon_ns);
+  tokens_end_ = tokens_end_of(last_epoch_);  // unless the record says more
   std::string place;
   std::uint64_t home = 0;
   bool ended = false;
@@ -325,6 +346,8 @@ Status Life::read() {
     if (word == "serial") serial_ = std::strtoull(value.c_str(), nullptr, 10);
     if (word == "locked" && value != std::to_string(locked_at_ns_)) why_unknown_ = kCopied;
     if (word == "doubted") why_unknown_ = "the state directory is older than what others have seen";
+    if (word == "tokens") tokens_end_ = std::strtoull(value.c_str(), nullptr, 10);
+    if (word == "outdated") may_be_outdated_ = true;
     if (word == "ended") ended = true;
     if (word == "place") place = value;
     if (word == "home") home = std::strtoull(value.c_str(), nullptr, 10);

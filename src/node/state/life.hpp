@@ -1,6 +1,6 @@
-// Life: what a node must remember from one start to the next: its epoch, which rises at every start
-// and stands in the high bits of every fencing token; the lease horizon, past which no lease has
-// been promised; its own secrets; and its home, which shows that the next incarnation uses the same
+// Life: what a node must remember from one start to the next: its epoch, which rises at every
+// start; how far its fencing tokens have come; the lease horizon, past which no lease has been
+// promised; its own secrets; and its home, which shows that the next incarnation uses the same
 // directory. Owned by the main thread, except for record_horizon(). Invariant: an epoch or a
 // horizon is on the disk before anything is promised under it, and no two processes live in one
 // directory at a time.
@@ -14,6 +14,8 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
+#include "src/cluster/member/member_options.hpp"
+#include "src/cluster/single/token_start.hpp"
 #include "src/cluster/steady_time.hpp"
 #include "src/lock/failover/horizon_plan.hpp"
 #include "src/node/state/past.hpp"
@@ -50,16 +52,21 @@ class Life {
   // Why the directory was not trusted; empty if it was. On a single node, epoch() and
   // earlier_leases() allow for that.
   [[nodiscard]] const std::string& why_past_unknown() const { return why_unknown_; }
-  [[nodiscard]] const TokenFloor& floor() const { return floor_; }
-  // A cluster that this node founds begins above it.
-  [[nodiscard]] std::uint32_t founding_epoch() const { return founding_epoch_; }
+  // See cluster::Incarnation and cluster::SingleStart.
+  [[nodiscard]] bool may_be_outdated() const { return may_be_outdated_; }
+  [[nodiscard]] std::uint32_t epochs_skipped() const { return epochs_skipped_; }
+  [[nodiscard]] const cluster::TokenStart& token_start() const { return token_start_; }
+  // Above all tokens that the node knows of. caller: any thread.
+  [[nodiscard]] std::uint64_t tokens_end() const {
+    return tokens_end_.load(std::memory_order_relaxed);
+  }
   // The directory was trusted, though nothing outside it confirms that it is the newest.
   [[nodiscard]] bool past_unconfirmed() const { return unconfirmed_; }
   // A client knows this later epoch, so the next start must not trust the directory. See
-  // see_epoch().
+  // remember().
   void doubt_past(std::uint64_t epoch);
-  // For a restore: the next incarnation begins above `epoch`, and does not trust the directory.
-  [[nodiscard]] Status go_on_above(std::uint32_t epoch);
+  // For a restore: the next incarnation begins above both, and does not trust the directory.
+  [[nodiscard]] Status go_on_above(std::uint32_t epoch, std::uint64_t tokens_end);
 
   // What the clock would show now if it had not been set since the last record. After a reboot the
   // interval has no end. `longest`: the longest possible lease.
@@ -81,17 +88,13 @@ class Life {
   // The newest map version that an earlier incarnation has seen; 0: none.
   [[nodiscard]] std::uint64_t map_version_before() const { return map_version_before_; }
 
-  // Notes an epoch and a map version used anywhere in the cluster. The next incarnation's epochs
-  // are higher, even outside the cluster. Written with the next record. caller: the cluster thread.
-  void see_epoch(std::uint32_t epoch, std::uint64_t map_version) {
-    if (epoch > seen_epoch_.load(std::memory_order_relaxed))
-      seen_epoch_.store(epoch, std::memory_order_relaxed);
-    if (map_version > map_version_.load(std::memory_order_relaxed))
-      map_version_.store(map_version, std::memory_order_relaxed);
-  }
+  // The next incarnation's epochs and tokens are higher, even outside the cluster. Written with the
+  // next record. caller: the cluster thread.
+  void remember(const cluster::Remembered& past);
   [[nodiscard]] bool has_unrecorded_news() const {
     return seen_epoch_.load(std::memory_order_relaxed) > recorded_epoch_ ||
-           map_version_.load(std::memory_order_relaxed) > recorded_map_version_;
+           map_version_.load(std::memory_order_relaxed) > recorded_map_version_ ||
+           may_be_outdated_ != is_recorded_outdated_;
   }
 
   // `horizon` must cover earlier_leases(). `written`: a lower bound on the current time. `ended`:
@@ -120,7 +123,7 @@ class Life {
                              Duration unrecorded = {});
   [[nodiscard]] Status read();
   void judge_past();
-  void allow_for_rollback();
+  void allow_for_lost_tokens(bool has_trace);
   void wait_for_unknown_leases(Nanoseconds wait_ns) {
     unrecorded_ = std::max(unrecorded_, Duration(wait_ns));
   }
@@ -150,8 +153,11 @@ class Life {
   bool unconfirmed_ = false;
   std::atomic<bool> doubted_{false};
   bool doubted_until_joined_ = false;
-  TokenFloor floor_;
-  std::uint32_t founding_epoch_ = 0;
+  std::atomic<bool> may_be_outdated_{false};  // until the node has joined
+  bool is_recorded_outdated_ = false;
+  std::uint32_t epochs_skipped_ = 0;
+  cluster::TokenStart token_start_;
+  std::atomic<std::uint64_t> tokens_end_{0};
   Secrets secrets_;
   LeaseHorizon horizon_before_;
   Written written_before_;

@@ -96,8 +96,8 @@ ClusterThread::ClusterThread(const Parts& parts, EtcdOptions etcd)
       etcd_(std::move(etcd)),
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
-             parts.unknown_epoch, parts.unknown_leases_ns, parts.voters, parts.steps,
-             parts.horizon_written_ns, parts.founding_epoch},
+             parts.tokens_end, parts.unknown_leases_ns, parts.voters, parts.steps,
+             parts.horizon_written_ns, parts.may_be_outdated},
             engines_of(parts.lcores), *this) {}
 
 }  // namespace driftlock

@@ -76,19 +76,18 @@ class ClusterThread final : private cluster::ClusterHost {
     cluster::Identity identity;
     std::uint64_t map_version = 0;  // the newest map of the cluster's that it has seen
     Nanoseconds leases_before_end_tai_ns = kLongAgo;
-    std::uint32_t unknown_epoch = 0;  // see cluster::Incarnation
+    std::uint64_t tokens_end = 0;  // see cluster::Incarnation
     Nanoseconds unknown_leases_ns = 0;
     cluster::Voters voters;
     cluster::RecentSteps steps;
     Nanoseconds horizon_written_ns = 0;
-    std::uint32_t founding_epoch = 0;
+    bool may_be_outdated = false;
     std::vector<ClusterKeys> keys;        // not empty
     std::vector<std::string> kept_alone;  // see cluster::ClusterNodeOptions
     const Lcores& lcores;
     std::function<ClockReading()> now;
     std::function<SteadyInstant()> disk_horizon;
-    // The highest epoch that is known, and the map's version.
-    std::function<void(std::uint32_t, std::uint64_t)> epoch_seen;
+    std::function<void(const cluster::Remembered&)> remember;
     GossipThread& gossip;
     GossipSocket& socket;  // at peer_address()
     const Bell& bell;      // ShardParts::news
@@ -136,10 +135,9 @@ class ClusterThread final : private cluster::ClusterHost {
   [[nodiscard]] cluster::StoreRoom store_room() const override { return etcd_.space().room(); }
   void log(const cluster::Note& note) override { unlogged_.push_back(note); }
   [[nodiscard]] Nanoseconds disk_horizon() const override { return parts_.disk_horizon().ns; }
-  void remember(std::uint32_t epoch, std::uint64_t map_version,
-                Nanoseconds horizon_of_peers_ns) override {
+  void remember(const cluster::Remembered& past, Nanoseconds horizon_of_peers_ns) override {
     horizon_of_peers_ns_.store(horizon_of_peers_ns, std::memory_order_relaxed);
-    parts_.epoch_seen(epoch, map_version);
+    parts_.remember(past);
   }
   [[nodiscard]] ClockVerdict judge_clock(bool owns_slots) override;
   void gossip_with(const PeerList& peers) override;

@@ -36,6 +36,7 @@ class SingleThread final : private cluster::SingleHost {
   [[nodiscard]] bool record_fallback(TaiInstant horizon, TaiInstant now) override {
     return parts_.life.record_standby(horizon.ns, now.ns).ok();
   }
+  void remember(const cluster::Remembered& past) override { parts_.life.remember(past); }
 
   void turn();
   void take_outcome();

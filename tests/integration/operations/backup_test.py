@@ -138,7 +138,7 @@ def case_a_restore_loses_nothing(service: Service) -> None:
     service.write("keys", key_entry(3))
     whole = (service.folder / BACKUP[-1]).read_bytes()
     for content, cause in ((b"", "not a file of"), (whole[:-1], "cut short"), (whole.replace(b"\n", b"\r\n"), "text"),
-                           (whole.replace(b"backup 1", b"backup 3"), "later release")):
+                           (whole.replace(b"backup 3", b"backup 4"), "later release")):
         (service.folder / "bad").write_bytes(content)
         code, said = restore(service, words=["--restore", "bad"])
         assert code == 2 and cause in said, said

@@ -74,7 +74,31 @@ def case_new_service_once(service):
     (service.folder / "n1").mkdir()
     (service.folder / "n1/new").touch()
     service.start(node__new_service=False)
-    assert service.ask(1, "status")["epoch"] == 1 and not (service.folder / "n1/new").exists()
+    assert service.command(1, "lock", "data", "--try", "--detach")[0] == 0 and not (service.folder / "n1/new").exists()
+
+
+def case_tokens_rise_over_repeated_losses(service):
+    """Each machine is new by the package's word, and each restart takes an epoch."""
+    tokens = []
+    for _ in range(3):
+        shutil.rmtree(service.folder / "n1", ignore_errors=True)
+        (service.folder / "n1.sock.past").unlink(missing_ok=True)
+        (service.folder / "n1").mkdir()
+        (service.folder / "n1/new").touch()
+        for _ in range(3):
+            service.start(node__new_service=False)
+            tokens.append(int(service.command(1, "run", "data", "--", "printenv", "DRIFTLOCK_TOKEN")[1]))
+            assert "tokens_ahead" not in str(service.ask(1, "status")["problems"])
+            service.stop()
+    assert tokens == sorted(set(tokens)) and all(float(each) == each for each in tokens), tokens
+
+
+def case_tokens_ahead_of_the_clock_rise_and_are_reported(service):
+    (service.folder / "n1").mkdir()
+    (service.folder / "n1/life").write_text("epoch 4000000 horizon_tai_ns 0")
+    service.start(node__new_service=False)
+    assert service.client().lock("data", wait=30).token >> 40 > 4_000_000
+    assert "tokens_ahead" in str(service.ask(1, "status")["problems"])
 
 
 def case_roles(service):

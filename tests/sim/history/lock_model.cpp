@@ -5,7 +5,15 @@
 namespace driftlock::check {
 namespace {
 
-constexpr std::uint32_t kEpochBit = 40;  // of a token: docs/protocol.md, "Fencing tokens"
+// docs/protocol.md, "Fencing tokens". Each owner has an epoch in the high bits, unless tokens
+// follow the clock. Then a new owner begins at least a round of lanes further on.
+bool may_span_owners(std::uint64_t one, std::uint64_t other) {
+  constexpr int kEpochBit = 40;
+  constexpr std::uint64_t kClockScale = std::uint64_t{1} << 53;
+  constexpr std::uint64_t kRound = 1 << 20;
+  const auto [low, high] = std::minmax(one, other);
+  return low >> kEpochBit != high >> kEpochBit || (low >= kClockScale && high - low >= kRound);
+}
 
 using Holder = LockState::Holder;
 
@@ -57,8 +65,7 @@ LockModel::LockModel(const KeyHistory& history) {
     if (grants && (converts || !was_lost_sight_of(operation))) tokens_.push_back(operation.granted);
   }
   std::sort(tokens_.begin(), tokens_.end());
-  const bool several_owners =
-      !tokens_.empty() && tokens_.front() >> kEpochBit != tokens_.back() >> kEpochBit;
+  const bool several_owners = !tokens_.empty() && may_span_owners(tokens_.front(), tokens_.back());
   for (const HistoryOperation& operation : history.operations) {
     if (!several_owners || !operation.take_over) continue;
     take_overs_.push_back({operation.called_ns, operation.client, true});
@@ -166,8 +173,7 @@ std::vector<LockState> LockModel::acquire(const LockState& state, const HistoryO
   // Where it could not be taken over it was an acquire like any other. A new owner does not know
   // the client's own hold of before for its session's: that is taken over as well.
   std::erase_if(after.holders, [&](const Holder& holder) {
-    return holder.client != operation.client ||
-           holder.token >> kEpochBit != operation.granted >> kEpochBit;
+    return holder.client != operation.client || may_span_owners(holder.token, operation.granted);
   });
   for (LockState& taken : grant(after, fresh, operation.size, place)) {
     states.push_back(std::move(taken));

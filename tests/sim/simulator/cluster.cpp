@@ -203,6 +203,15 @@ void Cluster::copy(const Fault& fault) {
   if (places_[copy].node->up()) start_again(copy);
 }
 
+std::function<void()> Cluster::snapshot() {
+  std::vector<std::function<void()>> parts{store_.snapshot()};
+  for (const auto& member : members_) parts.push_back(member->snapshot());
+  return [this, parts] {
+    for (const auto& put_back : parts) put_back();
+    ownership_.forget_epochs();
+  };
+}
+
 void Cluster::begin(const Fault& fault) {
   for (const Fault& each : between_nodes(fault)) {
     peers_.begin(each);

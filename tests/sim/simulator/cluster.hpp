@@ -29,6 +29,8 @@ class Cluster {
     members_[node]->crashed();
     clocks_[node]->crashed();
   }
+  // As SimNode::snapshot(), for the coordinator and all members.
+  [[nodiscard]] std::function<void()> snapshot();
   // A fault that is the cluster's.
   void begin(const Fault& fault);
   void end(const Fault& fault);

@@ -9,7 +9,6 @@ using cluster::ClusterNode;
 using cluster::MemberPhase;
 
 constexpr std::size_t kInboxMax = 256;
-constexpr std::uint32_t kEpochOfTheDay = 28'000;  // see token_floor()
 
 cluster::NodeRecord record_of(cluster::NodeId id, const MemberPlan& plan, const SimNode& node) {
   const Endpoint endpoint = node_endpoint(plan.index);
@@ -67,12 +66,14 @@ void SimMember::started() {
                                     [this](EngineTask& task) { run_on_lcore(task); }};
   ClusterHost& host = *this;
   // As in the daemon, the service counts as new at the first start only.
-  const bool is_doubted = std::exchange(has_started_, true) && map_version_ == 0;
+  const cluster::Remembered& past = node_.remembered();
+  const bool is_doubted = std::exchange(has_started_, true) && past.map_version == 0;
   cluster_node_.emplace(
       plan_.options,
-      cluster::Incarnation{record_of(id_, plan_, node_), identity, highest_epoch_, map_version_,
-                           kEpochOfTheDay, is_doubted ? plan_.options.member.term_default_ns : 0,
-                           voters_, node_.steps_before(), node_.written_before_boot()},
+      cluster::Incarnation{record_of(id_, plan_, node_), identity, past.epoch, past.map_version,
+                           past.tokens_end, is_doubted ? plan_.options.member.term_default_ns : 0,
+                           voters_, node_.steps_before(), node_.written_before_boot(),
+                           node_.may_be_outdated()},
       std::vector{lcore}, host);
   store_.watch(plan_.index, thread_.life());
   blocked_ = false;
@@ -114,11 +115,9 @@ void SimMember::ask_coordinator(const cluster::CoordinatorRequest& request) {
   store_.begin(plan_.index, thread_.life(), request);
 }
 
-void SimMember::remember(std::uint32_t epoch, std::uint64_t map_version,
-                         Nanoseconds horizon_of_peers_ns) {
+void SimMember::remember(const cluster::Remembered& past, Nanoseconds horizon_of_peers_ns) {
   node_.need_horizon(horizon_of_peers_ns);
-  highest_epoch_ = std::max(highest_epoch_, epoch);
-  map_version_ = std::max(map_version_, map_version);
+  node_.remember(past);
   if (voters_ != member()->tenure().quorum().voters())
     voters_ = member()->tenure().quorum().voters();
 }

@@ -32,6 +32,12 @@ class SimMember final : private cluster::ClusterHost {
   // The node has started, or is gone.
   void started();
   void crashed();
+  // As SimNode::snapshot().
+  [[nodiscard]] std::function<void()> snapshot() {
+    return [this, disk = std::tuple(has_started_, voters_)] {
+      std::tie(has_started_, voters_) = disk;
+    };
+  }
   // Called if the daemon has ended by itself and is to be started again.
   void on_end(std::function<void()> ended) { ended_ = std::move(ended); }
   // Its id by its configuration, from the next start on.
@@ -69,8 +75,7 @@ class SimMember final : private cluster::ClusterHost {
   void ask_coordinator(const cluster::CoordinatorRequest& request) override;
   void log(const cluster::Note& note) override { trace(note.text); }
   [[nodiscard]] Nanoseconds disk_horizon() const override { return node_.disk_horizon(); }
-  void remember(std::uint32_t epoch, std::uint64_t map_version,
-                Nanoseconds horizon_of_peers_ns) override;
+  void remember(const cluster::Remembered& past, Nanoseconds horizon_of_peers_ns) override;
   [[nodiscard]] ClockVerdict judge_clock(bool owns_slots) override;
   void gossip_with(const PeerList& peers) override { clocks_.set_peers(peers); }
 
@@ -106,8 +111,6 @@ class SimMember final : private cluster::ClusterHost {
   std::uint64_t home_;
   bool has_started_ = false;
   cluster::Voters voters_;
-  std::uint32_t highest_epoch_ = 0;
-  std::uint64_t map_version_ = 0;
 
   std::optional<cluster::ClusterNode> cluster_node_;
   NodeThread thread_;

@@ -108,6 +108,13 @@ CLUSTER_MUTATIONS = [
         (JOIN, "  return unheard_during(", "  if (MUTANT) return std::nullopt;\n  return unheard_during(")]),
     ("stuck-node-stays", "promises keep a node in service whose slots wait for an answer of the coordinator", [
         ("src/cluster/member/promises.cpp", "return needs_answer &&", "return !MUTANT && needs_answer &&")]),
+    ("no-floor-by-the-clock", "a cluster that has lost its state goes on from what is stored", [
+        ("src/cluster/member/admission.cpp", "if (joining_.may_be_outdated(has_map) &&",
+         "if (!MUTANT && joining_.may_be_outdated(has_map) &&")]),
+    ("tokens-without-lanes", "every move costs the range of an epoch, even ahead of the clock", [
+        ("src/cluster/member/token_floor.cpp", "uses_ranges = ranges_are_past ||", "uses_ranges = MUTANT || ranges_are_past ||")]),
+    ("lanes-of-all-slots", "an owner uses the lanes of other owners", [
+        ("src/lock/failover/tokens.cpp", "  lanes_ = lanes;", "  lanes_ = MUTANT && lanes.any() ? lanes | ~lanes : lanes;")]),
     ("gap-without-majority", "a node skips epochs without having heard a majority", [
         ("src/cluster/member/epoch_quorum.cpp", "return 2 * votes > nodes;", "return MUTANT || 2 * votes > nodes;")]),
     ("acquire-overtakes-conversion", "an acquire goes before a conversion of its lock that is asked for again", [
@@ -220,6 +227,8 @@ CLUSTER_MUTATIONS = [
 
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
+    "no-floor-by-the-clock": "--nodes 3 --faults none --lose-state",
+    "tokens-without-lanes": "--nodes 3 --faults move --lose-state",
     "resumed-by-a-ticket": "--nodes 3 --resume --faults partition,node-crash --often 5",
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
     "kept-by-the-time-of-day": "--nodes 3 --faults source-step,node-crash --often 3 --kept-locks --keys 16 --duration 8",

@@ -1,7 +1,6 @@
 #include "tests/sim/simulator/cluster_ownership.hpp"
 
 #include <algorithm>
-#include "src/lock/engine_options.hpp"
 
 namespace driftlock::sim {
 namespace {
@@ -70,16 +69,20 @@ void Ownership::granted(std::uint32_t node, std::uint32_t key, std::uint64_t tok
   const NodeView view = look_(node, true);
   const std::uint16_t number = slot_of_key_[key];
   Slot& slot = slots_[number];
-  const auto epoch = static_cast<std::uint32_t>(token >> kTokenCounterBits);
   const std::string what = node_name(node) + " grants k" + std::to_string(key) + " in slot " +
-                           std::to_string(number) + " under epoch " + std::to_string(epoch);
+                           std::to_string(number) + " under token " + std::to_string(token);
   if (view.duties == nullptr) return events_.violate("owner", what + " and has no slots");
   const SlotDuty& duty = view.duties->slots[number];
-  if (epoch != duty.epoch || epoch < slot.newest_epoch) {
-    events_.violate("epoch", what + "; its own is " + std::to_string(duty.epoch) +
+  const std::uint32_t epoch = duty.epoch;
+  const bool is_of_tenure =
+      duty.first_token == 0 ? epoch_around(token) == epoch : token >= duty.first_token;
+  if (!is_of_tenure || epoch < slot.newest_epoch) {
+    events_.violate("epoch", what + "; its epoch is " + std::to_string(epoch) +
                                  ", the newest that was served is " +
                                  std::to_string(slot.newest_epoch));
   }
+  if (const auto given = keys_by_token_.try_emplace(token, key).first; given->second != key)
+    events_.violate("token", what + ", which k" + std::to_string(given->second) + " has had");
   if (duty.handed_over) return;  // its holders are known: the oracle of beliefs judges
   const auto own = slot.owners.lower_bound(epoch);
   const std::uint32_t former = own == slot.owners.begin() ? node : std::prev(own)->second;

@@ -34,6 +34,10 @@ class Ownership {
   // The node has had a turn. promised: the latest lease end it told anybody in it, TAI.
   void turned(std::uint32_t node, Nanoseconds promised_tai_ns);
   void granted(std::uint32_t node, std::uint32_t key, std::uint64_t token);
+  // All state is lost, so epochs may begin anew.
+  void forget_epochs() {
+    for (auto& [number, slot] : slots_) slot = {};
+  }
 
  private:
   struct Slot {
@@ -53,6 +57,7 @@ class Ownership {
   bool has_standbys_;
   Look look_;
   std::map<std::uint16_t, Slot> slots_;
+  std::map<std::uint64_t, std::uint32_t> keys_by_token_;
 };
 
 }  // namespace driftlock::sim

@@ -30,6 +30,10 @@ class SimStore {
 
   void begin(const Fault& fault);
   void end(const Fault& fault);
+  // The returned function puts the present state back.
+  [[nodiscard]] std::function<void()> snapshot() {
+    return [this, saved = Saved{0, keys_, revision_}] { put_back(saved); };
+  }
   // Away for so long before an earlier state answers.
   void set_outage(Nanoseconds outage_ns) { outage_ns_ = outage_ns; }
   // As EtcdCoordinator: a copy of a request after each timeout, and "not reached" only after

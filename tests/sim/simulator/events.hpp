@@ -16,7 +16,7 @@
 namespace driftlock::sim {
 
 // TAI at the beginning of every run.
-inline constexpr Nanoseconds kStartTai = 1'700'000'000 * kSecond;
+inline constexpr Nanoseconds kStartTai = 1'800'000'000 * kSecond;
 
 class Events {
  public:

@@ -189,6 +189,9 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
     const bool in = random.chance(0.6) || options.often > 1;
     if (!options.faults[static_cast<std::size_t>(kind.kind)] || !in) continue;
     if (kind.kind == FaultKind::kNodeLies && options.nodes < 3) continue;  // nobody could tell
+    if (options.loses_state && (sets_clocks(kind.kind) || kind.kind == FaultKind::kNodeLies ||
+                                kind.kind == FaultKind::kNodeCopied))
+      continue;
     // A clock that lies would speak as two of the cluster's; and who had another's id cannot be
     // told by the others what the coordinator has forgotten.
     const bool alone = std::none_of(plan.begin(), plan.end(), [](const Fault& fault) {

@@ -58,7 +58,7 @@ MUTATIONS = [
          """  if (MUTANT && sequence == other.sequence + 1) {
   } else if (sequence == other.sequence + 1 && !waits) {""")]),
     ("epoch-not-raised", "a restarted node goes on with its old epoch", [
-        ("tests/sim/simulator/node.cpp", "  ++epoch_;", "  if (!MUTANT || epoch_ == 0) ++epoch_;")]),
+        ("tests/sim/simulator/node.cpp", "  epoch_ = next_epoch();", "  if (!MUTANT || epoch_ == 0) epoch_ = next_epoch();")]),
     ("ready-after-ignored", "a restarted node grants at once", [
         (OWNERSHIP, "if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;",
          "if (has_unknown_holders(now, duty) && !MUTANT) return wire::Status::kNotReady;")]),
@@ -77,8 +77,8 @@ MUTATIONS = [
          """const SlotDuty& duty) const {
     if (now.state == ClockState::kLost) return MUTANT ? wire::Status::kOk : wire::Status::kClockLost;""")]),
     ("token-not-raised", "two grants have one token", [
-        (OWNERSHIP, "kTokenCounterBits) + next_token_++;",
-         "kTokenCounterBits) + (MUTANT ? next_token_ : next_token_++);")]),
+        ("src/lock/failover/tokens.hpp", "    count_ = (count_ | spacing_mask(first)) + 1;",
+         "    if (!MUTANT) count_ = (count_ | spacing_mask(first)) + 1;")]),
     ("deadline-ignored", "a wait goes on past its deadline", [
         ("src/lock/waits.hpp", "if (deadlines_[timer] < earliest_ns) {",
          "if (!MUTANT && deadlines_[timer] < earliest_ns) {")]),

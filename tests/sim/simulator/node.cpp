@@ -107,10 +107,29 @@ void SimNode::trace(const std::string& line) const {
   events_.trace("node " + std::to_string(plan_.index + 1) + " " + line);
 }
 
+void SimNode::remember(const cluster::Remembered& past) {
+  remembered_.epoch = std::max(remembered_.epoch, past.epoch);
+  remembered_.map_version = std::max(remembered_.map_version, past.map_version);
+  remembered_.tokens_end = std::max(remembered_.tokens_end, past.tokens_end);
+  if (past.has_joined) may_be_outdated_ = false;
+}
+
+std::uint32_t SimNode::next_epoch() const {
+  if (plan_.clustered) return epoch_ + 1;
+  const std::uint32_t today = may_be_outdated_ ? epoch_around(token_at(system_time())) : 0;
+  return std::max({epoch_, remembered_.epoch, today}) + 1;
+}
+
+std::function<void()> SimNode::snapshot() {
+  return [this, disk = std::tuple(epoch_, remembered_, written_)] {
+    std::tie(epoch_, remembered_, written_) = disk;
+  };
+}
+
 // As the daemon does: the epoch and a first horizon are on disk before anything is promised.
 void SimNode::start(RosterCopy* roster_copy, Duration unrecorded) {
   ++life_;
-  ++epoch_;
+  epoch_ = next_epoch();
   written_.horizon = written_.horizon.later_by(std::exchange(written_.jumped_ns, 0));
   written_.unrecorded = std::max(written_.unrecorded, unrecorded);
   leases_before_ = {written_.horizon, written_.unrecorded};

@@ -10,6 +10,7 @@
 #include <set>
 #include <vector>
 
+#include "src/cluster/member/member_options.hpp"
 #include "src/cluster/steady_time.hpp"
 #include "src/datapath/backlog.hpp"
 #include "src/datapath/fast_path.hpp"
@@ -69,6 +70,7 @@ struct NodePlan {
   Nanoseconds horizon_step_ns = 3 * kSecond;
   Nanoseconds poll_ns = 2 * kMillisecond;
   PredictionMode predict = PredictionMode::kOff;
+  bool is_new_service = true;  // by its option; otherwise tokens begin at the time of day
 };
 
 class SimNode {
@@ -118,7 +120,18 @@ class SimNode {
   [[nodiscard]] const EarlierLeases& leases_before() const { return leases_before_; }
   [[nodiscard]] cluster::RecentSteps steps_before() const { return written_.steps; }
   // The machine's uptime begins anew before the next start.
-  void reboot() { ++boot_; }
+  void reboot() {
+    ++boot_;
+    may_be_outdated_ = true;
+  }
+  // As the same functions of Life. remember() is on the disk at once.
+  void remember(const cluster::Remembered& past);
+  [[nodiscard]] const cluster::Remembered& remembered() const { return remembered_; }
+  [[nodiscard]] bool may_be_outdated() const { return may_be_outdated_; }
+  [[nodiscard]] std::uint32_t next_epoch() const;
+  [[nodiscard]] TaiInstant system_time() const { return {events_.true_tai() + time_.off_ns()}; }
+  // The returned function puts the present disk back, while the node is down.
+  [[nodiscard]] std::function<void()> snapshot();
   [[nodiscard]] std::uint32_t boot() const { return boot_; }
   // As Life::written_before_boot().
   [[nodiscard]] Nanoseconds written_before_boot() const { return written_before_boot_ns_; }
@@ -170,6 +183,8 @@ class SimNode {
   std::unique_ptr<Fast> fast_path_;
 
   std::uint32_t epoch_ = 0;  // on disk
+  cluster::Remembered remembered_;
+  bool may_be_outdated_ = !plan_.is_new_service;
   std::uint32_t boot_ = 0;
   Nanoseconds written_before_boot_ns_ = 0;
   Nanoseconds horizon_cap_ns_ = kNever;

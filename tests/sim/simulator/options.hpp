@@ -109,6 +109,9 @@ struct SimOptions {
   bool has_safeguards = true;
   // Nodes reboot, and the first node's clock is then wrong by up to a day, and does not know it.
   bool reboots = false;
+  // A few times, all disks and the coordinator are emptied or rolled back together. All bounds of
+  // the nodes' clocks are true.
+  bool loses_state = false;
   bool advances = false;     // locks are granted in advance, to anyone who takes that
   bool resumes = false;      // most programs may resume their locks
   bool keeps_locks = false;  // programs also use kept locks, values and groups over several nodes

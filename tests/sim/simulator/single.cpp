@@ -27,6 +27,16 @@ bool SimSingle::record_fallback(TaiInstant horizon, TaiInstant now) {
   return true;
 }
 
+// The daemon's horizon thread writes it a moment later, and then once in a few seconds.
+void SimSingle::remember(const cluster::Remembered& past) {
+  const UpInstant now{uptime().up_ns};
+  if (!past.has_joined || now < remembers_at_) return;
+  remembers_at_ = now + Duration(3 * kSecond);
+  thread_.after(node_.disk_stalls_for() + 20 * kMillisecond, [this, past] {
+    if (!node_.disk_fails()) node_.remember(past);
+  });
+}
+
 // As Life::begin(). Returns how long leases under the last fallback horizon may run.
 Duration SimSingle::begin_fallback() {
   const auto before = std::exchange(fallback_, UpInstant{0});
@@ -38,7 +48,7 @@ std::vector<FormerRoster> SimSingle::begin_roster() {
   std::vector<FormerRoster> rosters;
   if (auto roster = RosterCopy::read(std::exchange(roster_memory_, {}))) rosters.push_back(*roster);
   const auto room = static_cast<std::uint32_t>(random_.chance(0.05) ? random_.below(8) : 1000);
-  roster_.emplace(RosterOwner{node_.epoch() + 1, 1}, [this, room](std::size_t bytes) {
+  roster_.emplace(RosterOwner{node_.next_epoch(), 1}, [this, room](std::size_t bytes) {
     if (bytes > RosterCopy::bytes_for(room)) return std::span<std::byte>();
     roster_memory_.resize(bytes);
     return std::span(roster_memory_);
@@ -48,7 +58,13 @@ std::vector<FormerRoster> SimSingle::begin_roster() {
 
 void SimSingle::start() {
   cluster::SingleStart start{.record = {}, .leases = {}, .kept = {}, .rosters = begin_roster()};
+  start.epochs_skipped = node_.next_epoch() - node_.epoch() - 1;
   node_.start(&*roster_, begin_fallback());
+  start.tokens = cluster::TokenStart::of(node_.remembered().tokens_end, node_.epoch() - 1,
+                                         node_.epoch(), token_at(node_.system_time()));
+  node_.remember({.tokens_end = start.tokens.to_record});
+  start.may_be_outdated = node_.may_be_outdated();
+  remembers_at_ = {};
   start.record.ipv4 = node_endpoint(0).ipv4;
   start.record.udp_port = node_endpoint(0).udp_port;
   start.record.incarnation = node_.epoch();

@@ -20,6 +20,10 @@ class SimSingle final : private cluster::SingleHost {
   void start();
   void crashed();
   void reboot();
+  // As SimNode::snapshot().
+  [[nodiscard]] std::function<void()> snapshot() {
+    return [this, file = kept_file_] { kept_file_ = file; };
+  }
 
  private:
   [[nodiscard]] ClockReading now() const override { return node_.read(); }
@@ -27,6 +31,7 @@ class SimSingle final : private cluster::SingleHost {
   void log(const cluster::Note& note) override { events_.trace("node 1 cluster: " + note.text); }
   [[nodiscard]] SteadyInstant disk_horizon() const override { return {node_.disk_horizon()}; }
   [[nodiscard]] bool record_fallback(TaiInstant horizon, TaiInstant now) override;
+  void remember(const cluster::Remembered& past) override;
 
   [[nodiscard]] Duration begin_fallback();
   [[nodiscard]] std::vector<FormerRoster> begin_roster();
@@ -50,6 +55,7 @@ class SimSingle final : private cluster::SingleHost {
   std::optional<cluster::SingleNode> single_;
   std::optional<cluster::KeptWrite> writing_;
   std::uint64_t changes_seen_ = 0;
+  UpInstant remembers_at_;
   Nanoseconds next_turn_ns_ = kNever;
 };
 

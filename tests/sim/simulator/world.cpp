@@ -142,6 +142,7 @@ void World::make_cluster() {
 }
 
 void World::start(Place& place) {
+  if (events_.now_ns() < down_until_ns_) return;
   if (place.single != nullptr) return place.single->start();
   place.node->start();
   cluster_->started(place.index);
@@ -173,6 +174,7 @@ NodePlan World::node_plan() {
     plan.engine.namespaces.push_back({.id = kWaitNamespace, .advance_hit_min = 0.5});
   }
   plan.predict = options_.predict;
+  plan.is_new_service = options_.seed % 5 < 2 && !options_.loses_state;
   plan.engine.ticket_key = SecretKey{{random_.next(), random_.next(), 1, 2}};
   plan.engine.term_default_ns = options_.survive ? kDefaultTermNs : kSecond;
   plan.engine.term_max_ns = options_.survive ? kDefaultTermNs : 4 * kSecond;
@@ -363,6 +365,7 @@ void World::check_history() {
 }
 
 Verdict World::run() {
+  if (options_.loses_state) plan_losses();
   for (Place& place : nodes_) {
     if (options_.compare) place.node->give_no_wanton_orders();
     start(place);

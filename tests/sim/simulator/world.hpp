@@ -42,6 +42,9 @@ class World {
   [[nodiscard]] NodePlan node_plan();
   void choose_clock(NodePlan& plan);
   void plan_injections();
+  void plan_losses();
+  [[nodiscard]] std::function<void()> snapshot();
+  void lose_state(const std::function<void()>& put_back);
   void inject(const Fault& fault);
   void inject(const Fault& fault, Place& place);
   void end(const Fault& fault);
@@ -70,7 +73,8 @@ class World {
   check::History history_;
   std::vector<Fault> faults_;
   std::vector<Place> nodes_;
-  std::unique_ptr<Cluster> cluster_;  // where there are several nodes
+  Nanoseconds down_until_ns_ = kLongAgo;  // no node starts before then
+  std::unique_ptr<Cluster> cluster_;      // where there are several nodes
   std::vector<std::unique_ptr<SimClient>> clients_;
 };
 

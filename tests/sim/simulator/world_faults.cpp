@@ -6,6 +6,9 @@
 namespace driftlock::sim {
 namespace {
 
+// Longer than any lease with its lock delay.
+constexpr Nanoseconds kRebuildNs = 6 * kSecond;
+
 bool of_network(FaultKind kind) {
   return kind <= FaultKind::kOneWay;
 }
@@ -58,6 +61,47 @@ void World::plan_injections() {
       end(fault);
     });
   }
+}
+
+// Called before any node has started.
+void World::plan_losses() {
+  Random random(options_.seed, 16);
+  for (std::uint64_t left = 1 + random.below(3); left > 0; --left) {
+    const Nanoseconds at_ns =
+        random.between(0, std::max(options_.duration_ns - kRebuildNs, kSecond));
+    const auto put_back = std::make_shared<std::function<void()>>(snapshot());
+    if (random.chance(0.5))
+      events_.at(random.between(0, at_ns + 1), [this, put_back] { *put_back = snapshot(); });
+    events_.at(at_ns + 1, [this, put_back] { lose_state(*put_back); });
+  }
+}
+
+std::function<void()> World::snapshot() {
+  std::vector<std::function<void()>> parts;
+  if (cluster_ != nullptr) parts.push_back(cluster_->snapshot());
+  for (const Place& place : nodes_) {
+    parts.push_back(place.node->snapshot());
+    if (place.single != nullptr) parts.push_back(place.single->snapshot());
+  }
+  return [parts] {
+    for (const auto& put_back : parts) put_back();
+  };
+}
+
+void World::lose_state(const std::function<void()>& put_back) {
+  events_.trace("all state is lost");
+  for (Place& place : nodes_) {
+    if (place.node->up()) crash(place);
+    place.single != nullptr ? place.single->reboot() : place.node->reboot();
+  }
+  put_back();
+  down_until_ns_ = events_.now_ns() + kRebuildNs;
+  oracle_.kept().lose_stored(down_until_ns_);
+  events_.at(down_until_ns_, [this] {
+    for (Place& place : nodes_) {
+      if (!place.node->up()) start(place);
+    }
+  });
 }
 
 void World::inject(const Fault& fault, Place& place) {

@@ -107,12 +107,12 @@ TEST(Joining, ANodeThatKnowsNothingLetsOthersFoundTheCluster) {
     Joining joining(options, {.record = {},
                               .identity = {1, 1},
                               .epoch_seen = is_restarted ? 1U : 0U,
-                              .unknown_epoch = 500,
                               .unknown_leases_ns = is_restarted ? kSecond : 0});
     if (!is_restarted) joining.unanswered(true);
     joining.found_all(now);
     EXPECT_GT(joining.joins_after(nullptr, {.highest_epoch = 1}), kSecond + options.grace_ns);
-    EXPECT_EQ(joining.inherited(false, now).epoch, 500U);
+    EXPECT_TRUE(joining.may_be_outdated(false));
+    EXPECT_FALSE(joining.may_be_outdated(true));
   }
 }
 
@@ -120,11 +120,10 @@ TEST(Joining, ANewMachineFoundsTheClusterAtOnceButAboveTheTimeOfDay) {
   const MemberOptions options;
   ClockReading now;
   now.tai = {kSecond, kSecond};
-  Joining joining(options, {.record = {}, .identity = {1, 1}, .founding_epoch = 500});
+  Joining joining(options, {.record = {}, .identity = {1, 1}, .may_be_outdated = true});
   joining.found_all(now);
   EXPECT_EQ(joining.joins_after(nullptr, {}), kLongAgo);
-  EXPECT_EQ(joining.inherited(false, now).epoch, 500U);
-  EXPECT_EQ(joining.inherited(true, now).epoch, 0U);
+  EXPECT_TRUE(joining.may_be_outdated(false));
 }
 
 TEST(Moves, BalancingWaitsForAQuickCoordinatorButADrainDoesNot) {

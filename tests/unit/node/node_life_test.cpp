@@ -1,3 +1,4 @@
+#include "src/lock/failover/tokens.hpp"
 #include "src/node/state/life.hpp"
 
 #include <gtest/gtest.h>
@@ -127,24 +128,34 @@ TEST_F(LifeTest, OnlyTheOptionLetsAClusterBeginWithLowEpochs) {
                                   {.wait_ns = 1, .new_service = by_option, .in_cluster = true});
     ASSERT_TRUE(life.ok());
     EXPECT_EQ(life.value()->why_past_unknown(), "");
-    EXPECT_EQ(life.value()->founding_epoch(), by_option ? 0 : life.value()->floor().epoch);
-    EXPECT_GT(life.value()->floor().epoch, 0U);
+    EXPECT_EQ(life.value()->may_be_outdated(), !by_option);
   }
 }
 
-TEST_F(LifeTest, AfterABootTheTimeSinceTheLastRecordCountsAsUsed) {
+TEST_F(LifeTest, WithoutATraceTheEpochPassesTheTimeOfDay) {
   std::filesystem::create_directories(directory_);
-  const auto boot_after = [this](Nanoseconds gap_s) {
-    std::ofstream(directory_ + "/life")
-        << "epoch 5 horizon_tai_ns 0 written " << (std::time(nullptr) + 37 - gap_s) * kSecond;
-    const auto life = Life::begin(directory_, 1, "", {.wait_ns = 1});
-    return TokenFloor{life.value()->epoch(), life.value()->floor().first_token};
+  std::ofstream(directory_ + "/life") << "epoch 5 horizon_tai_ns 0";
+  const std::uint32_t today = epoch_around(token_at_unix(std::time(nullptr) * kSecond));
+  const auto life = Life::begin(directory_, 1, "", {.wait_ns = 1});
+  EXPECT_GT(life.value()->epoch(), today);
+  EXPECT_EQ(life.value()->epochs_skipped(), life.value()->epoch() - 6);
+  EXPECT_TRUE(life.value()->token_start().needs_lanes);
+  EXPECT_EQ(epoch_around(life.value()->token_start().given), life.value()->epoch() - 1);
+}
+
+TEST_F(LifeTest, ADirectoryStaysOutdatedUntilItsNodeHasJoined) {
+  const PastOptions past{.wait_ns = 1, .in_cluster = true, .trace_file = directory_ + "/trace"};
+  const auto start = [&](bool joins) {
+    const auto life = Life::begin(directory_, 1, "", past);
+    const bool is_outdated = life.value()->may_be_outdated();
+    life.value()->remember({.epoch = 9, .map_version = 1, .tokens_end = 77, .has_joined = joins});
+    EXPECT_TRUE(life.value()->record_horizon(LeaseHorizon(kSecond), 0).ok());
+    return is_outdated;
   };
-  EXPECT_EQ(boot_after(120).epoch, 6U);
-  EXPECT_GT(boot_after(120).first_token, 50'000'000'000U);
-  EXPECT_EQ(boot_after(86'400).epoch, 6U + 78);
-  EXPECT_EQ(boot_after(-86'400).epoch, 6U);
-  EXPECT_EQ(boot_after(3650 * 86'400).epoch, 6U + 7072);
+  EXPECT_TRUE(start(false));
+  EXPECT_TRUE(start(true));
+  EXPECT_FALSE(start(false));
+  EXPECT_EQ(Life::begin(directory_, 1, "", past).value()->tokens_end(), 77U);
 }
 
 TEST_F(LifeTest, TwoDoNotLiveInOneDirectory) {
@@ -180,7 +191,7 @@ TEST_F(LifeTest, WhatWasSeenInTheClusterIsOnTheDiskWithTheNextRecord) {
     auto life = Life::begin(directory_);
     ASSERT_TRUE(life.ok());
     EXPECT_FALSE((*life)->has_unrecorded_news());
-    (*life)->see_epoch(70, 60);
+    (*life)->remember({.epoch = 70, .map_version = 60});
     EXPECT_TRUE((*life)->has_unrecorded_news());
     ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(5), 0).ok());
     EXPECT_FALSE((*life)->has_unrecorded_news());
@@ -213,7 +224,7 @@ TEST_F(LifeTest, AStateDirectoryOfTheSecondFormatIsBelieved) {
   auto life = Life::begin(directory_, 1, "", {.wait_ns = kSecond});
   ASSERT_TRUE(life.ok()) << life.error().message;
   EXPECT_EQ((*life)->why_past_unknown(), "");
-  EXPECT_EQ((*life)->epoch(), 13U + 7072) << "it was written long ago, in another boot";
+  EXPECT_EQ((*life)->epoch() - (*life)->epochs_skipped(), 13U);
   EXPECT_EQ((*life)->leases_before().of(7), 900);
 }
 

@@ -68,6 +68,7 @@ MAY_PARK = 1 << 7
 OVERLONG = 1 << 0
 USED_IN_ADVANCE = 1 << 1
 HELD_NO_MORE = 1 << 2
+KNOWS_LANES = 1 << 5
 GRANT_AGAIN = 1 << 6
 
 # The flags of a reclaim.

@@ -115,7 +115,8 @@ class Locking:
                 hold.claim = claim  # the node admits readers before its answer is here
             fields.update(mode=claim.mode, wait_ns=wait_ns)
         elif op == Op.RELEASE:
-            again = protocol.GRANT_AGAIN if hold and operation.on_done and self.early.expect(hold) else 0
+            expects_grant = hold and operation.on_done and self.early.expect(hold)
+            again = protocol.GRANT_AGAIN | protocol.KNOWS_LANES if expects_grant else 0
             overlong = protocol.OVERLONG if hold and hold.is_overlong else 0
             fields.update(flags=protocol.HELD_NO_MORE | again | overlong, client_time_ns=self._context.tai_ns)
         return fields

@@ -1,0 +1,58 @@
+#include "src/cluster/member/token_floor.hpp"
+
+#include <algorithm>
+
+#include "src/base/mark.hpp"
+
+namespace driftlock::cluster {
+namespace {
+
+bool lacks_lanes(const Peers::value_type& peer) {
+  return peer.second.record.id != 0 && peer.second.record.tokens_end == 0;
+}
+
+}  // namespace
+
+void TokenFloor::follow(const SlotMap& map, SteadyInstant seen) {
+  highest_epoch_ = std::max(highest_epoch_, map.highest_epoch());
+  if (map.first_token == 0) {
+    fixed_end_ = std::max(fixed_end_, tokens_end_of(map.highest_epoch()));
+    return;
+  }
+  // With a whole round of lanes ahead, every new owner can grant at once.
+  const std::uint64_t end = map.first_token + 2 * TokenCounter::kRound;
+  if (end > pace_.end_at(seen)) pace_ = {end, seen};
+}
+
+void TokenFloor::outlast(const NodeRecord& owner, SteadyInstant now) {
+  const TokenPace stated{owner.tokens_end, {owner.lease_end_tai_ns}};
+  const std::uint64_t end =
+      stated.at == SteadyInstant::long_ago() ? stated.end : stated.end_at(now);
+  fixed_end_ = std::max(fixed_end_, std::min(end, tokens_end_of(highest_epoch_)));
+}
+
+std::uint64_t TokenFloor::end_at(SteadyInstant time) const {
+  return std::max(fixed_end_, std::min(pace_.end_at(time), tokens_end_of(highest_epoch_)));
+}
+
+std::uint64_t TokenFloor::first_token_for(const SlotMap& next, const SlotMap& before,
+                                          const Peers& peers, const ClockNow& now) const {
+  const std::uint32_t former_epoch = before.highest_epoch();
+  std::uint32_t lowest_epoch = kEpochEnd;  // of the new ones
+  for (const SlotEntry& slot : next.slots) {
+    if (slot.epoch > former_epoch) lowest_epoch = std::min(lowest_epoch, slot.epoch);
+  }
+  if (lowest_epoch == kEpochEnd) return before.first_token;
+
+  const std::uint64_t given = end_at(now.latest());
+  const std::uint64_t clock = token_at(now.tai(now.latest()));
+  const bool ranges_are_past =
+      tokens_end_of(next.highest_epoch()) <= token_at(now.tai(now.earliest()));
+  const bool is_ahead = clock == 0 || given > clock + kTokensAheadMax;
+  DRIFTLOCK_MARK("tokens-ahead-of-the-clock", is_ahead && before.first_token != 0);
+  const bool uses_ranges = ranges_are_past || is_ahead || std::ranges::any_of(peers, lacks_lanes);
+  if (uses_ranges && !needs_lanes_) return 0;
+  return follows_clock_ ? std::max(given, std::min(clock, first_token_of(lowest_epoch))) : given;
+}
+
+}  // namespace driftlock::cluster
