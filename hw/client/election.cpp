@@ -44,6 +44,9 @@ Result<LockClaims> claims_of(Client& client, std::string_view key,
 // Turns answers into what a watcher is told.
 class ChangeFilter {
  public:
+  explicit ChangeFilter(Suspensions suspensions)
+      : tells_suspensions_(suspensions == Suspensions::kTold) {}
+
   [[nodiscard]] std::uint64_t number() const { return number_; }
   // Whether it is news that the holder is unknown.
   bool take_failure() { return !std::exchange(is_unknown_, true); }
@@ -52,6 +55,7 @@ class ChangeFilter {
     const auto& state = wire::as<wire::QueryReply>(reply);
     const bool is_same = last_ == std::pair(claims.token, claims.holders);
     const bool has_same_value = std::exchange(value_, claims.value) == claims.value;
+    const bool was_suspended = std::exchange(is_suspended_, claims.is_suspended);
     const bool was_unknown = std::exchange(is_unknown_, false);
     const bool is_polled = state.change == 0;
     const bool skips =
@@ -60,7 +64,8 @@ class ChangeFilter {
     claims.follows_gap = last_.has_value() && skips && !was_kept;
     number_ = state.change;
     last_.emplace(claims.token, claims.holders);
-    return !is_same || !has_same_value || was_unknown || claims.follows_gap;
+    return !is_same || !has_same_value || was_unknown || claims.follows_gap ||
+           (tells_suspensions_ && was_suspended != is_suspended_);
   }
   // Whether it is news that nothing has changed.
   bool take_silence() { return std::exchange(is_unknown_, false); }
@@ -70,6 +75,8 @@ class ChangeFilter {
   std::optional<std::pair<std::uint64_t, std::uint32_t>> last_;  // token and holders
   std::string value_;
   bool is_unknown_ = false;
+  bool is_suspended_ = false;
+  const bool tells_suspensions_;
 };
 
 }  // namespace
@@ -120,9 +127,9 @@ std::uint64_t holder_of(const Result<LockClaims>& claims) {
 }
 
 void watch(Client& client, std::string_view key,
-           const std::function<bool(const Result<LockClaims>&)>& told,
-           const std::stop_token& stop) {
-  ChangeFilter filter;
+           const std::function<bool(const Result<LockClaims>&)>& told, const std::stop_token& stop,
+           Suspensions suspensions) {
+  ChangeFilter filter(suspensions);
   LockClaims claims;
   for (bool goes_on = true; goes_on && client.usable().ok();) {
     const auto answer = client.next_change(key, filter.number(), stop);

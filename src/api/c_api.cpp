@@ -64,6 +64,7 @@ void log_loss(const client::Event& event) {
     warn("the lock with token " + std::to_string(event.token) + " is lost");
   if (event.kind == client::EventKind::kLost && event.locks != 0)
     warn("the lease has ended; locks lost: " + std::to_string(event.locks));
+  if (event.kind == client::EventKind::kCannotResume) warn(client::kCannotResumeText);
 }
 
 // A structure whose size was forgotten would be taken for an empty one.

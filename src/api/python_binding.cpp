@@ -8,6 +8,7 @@
 
 #include "hw/client/connect.hpp"
 #include "hw/client/udp_transport.hpp"
+#include "hw/os/stderr_line.hpp"
 #include "src/client/session/request_records.hpp"
 
 namespace driftlock::python {
@@ -208,6 +209,7 @@ PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* setti
   options.short_waits_time_out = true;
   options.on_event = [&refusal = connection->refusal](const client::Event& event) {
     if (event.kind == client::EventKind::kOpenRefused) refusal = static_cast<int>(event.status);
+    if (event.kind == client::EventKind::kCannotResume) warn_if_room(client::kCannotResumeText);
   };
   Result<std::unique_ptr<Client>> client = connect_udp(settings->servers, std::move(options));
   if (!client.ok()) {

@@ -166,6 +166,9 @@ class LockView {
   // True at the first request.
   [[nodiscard]] bool ask_to_step_down() { return !should_step_down_.exchange(true); }
   [[nodiscard]] bool should_step_down() const { return should_step_down_.load(); }
+  // The request to step down is an operator's, and the node revokes the lock if it is ignored.
+  void take_back() { is_taken_back_.store(true); }
+  [[nodiscard]] bool is_taken_back() const { return is_taken_back_.load(); }
 
   // Moves the lock to the lease of the session with its new owner. Called by the session's thread.
   // Earlier leases stay allocated, because a reader may still use one.
@@ -184,6 +187,7 @@ class LockView {
     limit_.reset(kNever);
     hold_max_ns_ = kNever;
     should_step_down_.store(false, std::memory_order_relaxed);
+    is_taken_back_.store(false, std::memory_order_relaxed);
     is_overlong_.store(false, std::memory_order_relaxed);
     lost_.store(false, std::memory_order_relaxed);
   }
@@ -208,6 +212,7 @@ class LockView {
   std::atomic<LeaseView*> lease_;
   std::atomic<bool> lost_{false};
   std::atomic<bool> should_step_down_{false};
+  std::atomic<bool> is_taken_back_{false};
   std::atomic<bool> is_overlong_{false};
   FinalDeadline early_end_;
   FinalDeadline limit_;

@@ -184,7 +184,12 @@ enum class EventKind : std::uint8_t {
   kStepDown,   // this program seems about to fail, and should release the lock with this `token`
   kSuspended,  // the lease of the lock with this `token` has run out; kResumed or kRevoked follows
   kResumed,
+  kCannotResume,  // the node had no room to store a hold, which therefore ends with its lease
 };
+
+inline constexpr const char* kCannotResumeText =
+    "a lock cannot be resumed, and ends with its lease: the node's table or quota of kept locks is "
+    "full";
 
 struct Event {
   EventKind kind = EventKind::kOpened;

@@ -20,6 +20,7 @@
   ROW(top)                      \
   ROW(clients)                  \
   ROW(history)                  \
+  ROW(take_back)                \
   ROW(force_release)            \
   ROW(log_level)                \
   ROW(reload_keys)              \

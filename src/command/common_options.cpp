@@ -27,7 +27,7 @@ constexpr CommandUse kCommandUses[] = {
     {"lock unlock keep run lead watch value list ping", "", Reach::kServer, true},
     {"holders clock", "--mine --remote", Reach::kServer, true},
     {"holders history top", "", Reach::kQuestion, true},
-    {"force-release", "", Reach::kOrder, true},
+    {"take-back force-release", "", Reach::kOrder, true},
     {"cluster", "where", Reach::kQuestion, true},
     {"cluster", "init etcd", Reach::kHost, false},
     {"cluster", "add drain undrain move remove rotate-key", Reach::kOrder, false},

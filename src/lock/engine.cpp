@@ -47,6 +47,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       queues_(ledger_, out_, authority_, claims_),
       suspects_(ledger_, out_, authority_, claims_),
       sessions_(ledger_, out_, authority_, claims_, queues_, memory),
+      take_backs_(ledger_, out_, suspects_, sessions_, memory),
       transfers_(ledger_, authority_, claims_, queues_, sessions_, memory),
       kept_(ledger_, out_, authority_, claims_, queues_, sessions_),
       suspensions_(ledger_, out_, authority_, kept_),
@@ -73,6 +74,7 @@ void Engine::advance(const ClockReading& reading, Nanoseconds unread_ns) {
     queues_.serve(now);
   });
   claims_.early.turn(now, kTimersPerTurn);
+  if (take_backs_.any() && now.state != ClockState::kLost) take_backs_.turn(ClockNow(now));
   queues_.serve(now);
   sessions_.give_back_claims(now);
   if (ledger_.kept.any()) kept_.turn(now, [&](KeptHold& hold) { suspensions_.check(hold, now); });
@@ -340,6 +342,18 @@ std::uint32_t Engine::force_release(const LockKey& name, std::uint64_t token,
   const std::uint32_t released = suspects_.force_release(lock, token);
   queues_.serve(now);
   return released;
+}
+
+bool Engine::take_back(const LockKey& name, std::uint64_t token, Duration grace,
+                       const ClockReading& now) {
+  const std::uint32_t lock = ledger_.locks.find(ledger_.locks.hash(name), name);
+  const bool is_served = authority_.ownership.duty_of(name).state == DutyState::kServed;
+  if (lock == kNil || !is_served || now.state == ClockState::kLost) return false;
+  // The lease of a suspended holder is over, so its work has stopped.
+  const KeptHold* const hold = ledger_.kept.find(token);
+  if (hold != nullptr && hold->is_suspended() && !hold->is_kept())
+    return force_release(name, token, now) != 0;
+  return take_backs_.begin(lock, token, grace, ClockNow(now));
 }
 
 bool Engine::awaits_forced_end(const LockKey& name) {

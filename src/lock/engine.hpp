@@ -40,6 +40,7 @@
 #include "src/lock/ops/path_reports.hpp"
 #include "src/lock/ops/questions.hpp"
 #include "src/lock/rights.hpp"
+#include "src/lock/take_backs.hpp"
 
 namespace driftlock {
 
@@ -90,6 +91,9 @@ class Engine {
   // of their leases. Only a resource that checks tokens stays safe. Returns the number of revoked
   // holds.
   std::uint32_t force_release(const LockKey& name, std::uint64_t token, const ClockReading& now);
+  // See TakeBacks::begin().
+  [[nodiscard]] bool take_back(const LockKey& name, std::uint64_t token, Duration grace,
+                               const ClockReading& now);
   // Whether the lock stays taken because the forced end of a resumable hold is not stored yet.
   [[nodiscard]] bool awaits_forced_end(const LockKey& name);
 
@@ -303,6 +307,7 @@ class Engine {
   Queues queues_;
   Suspects suspects_;
   Sessions sessions_;
+  TakeBacks take_backs_;
   Transfers transfers_;
   KeptLocks kept_;
   Suspensions suspensions_;

@@ -16,6 +16,7 @@ lock_lib = static_library('driftlock_lock',
   'run_report.cpp',
   'sessions.cpp',
   'suspects.cpp',
+  'take_backs.cpp',
   'waits.cpp',
   lock_kept_sources,
   objects: wire_lib.extract_all_objects(recursive: false),  # for programs that link this archive by its path

@@ -138,7 +138,7 @@ foreach name, plan : {'key_model': ['integration', {'SEED': '1', 'ROUNDS': '4'}]
     env: plan[1], suite: plan[0], priority: 1, timeout: 1800)
 endforeach
 
-foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'tenants']
+foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'take_back', 'tenants']
   test(name, python, args: [files('operations' / name + '_test.py'), driftlockd, driftlock_exe],
     kwargs: long_test, timeout: 600)
 endforeach

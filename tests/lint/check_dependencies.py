@@ -24,6 +24,7 @@ MAY_INCLUDE = {
     "cluster": ("base", "wire", "lock", "datapath", "gossip"),
     "client": ("base", "wire"),
     "agent": ("base", "wire"),
+    "job": ("base",),
 }
 PURE_ROOMS = tuple(MAY_INCLUDE)
 FORWARDING_HEADER = re.compile(r'// Forwards .*\n#include ".*"\n')

@@ -14,6 +14,7 @@ import sys
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "simulator"))
 from cluster_mutations import CLUSTER_MUTATIONS, SEARCHES, UNIT_TESTS  # noqa: E402
+from job_mutations import JOB_MUTATIONS  # noqa: E402
 from mutations import MUTATIONS  # noqa: E402
 
 OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
@@ -21,7 +22,7 @@ OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "clock-set-meanwhile-ignored": "--faults node-crash,source-step --often 3 --kept-locks",
     "torn-copy-believed": "--faults node-crash,client-pause --often 3",
     "fallback-unrecorded": "--faults node-crash,client-pause,disk-stall --often 6",
-}
+} | {name: "--run" for name, _, _ in JOB_MUTATIONS}
 USUAL_SEARCH = "--nodes 3"
 SEEDS_MAX = 3000
 

@@ -5,6 +5,8 @@
 searches = {
   'all_faults': [50, 1000, '--faults all'],
   'predict': [50, 1000, '--faults all --predict act --advances'],
+  'run': [2000, 50000, '--run'],
+  'run_often': [1000, 20000, '--run --often 4'],
   'no_faults': [10, 50, '--faults none'],
   'cluster': [5, 60, '--nodes 5 --faults all'],
   'three_nodes': [15, 200, '--nodes 3 --faults all'],

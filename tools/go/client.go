@@ -64,6 +64,7 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
 		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: randomBytes,
 		namespace: config.Namespace, requestSlotsMax: waitSlotsMax, resumeWithinNs: int64(config.ResumeWithin),
+		warn: func(text string) { go config.Logf("driftlock: %s", text) },
 	})
 	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never; c.readMissed() }) }), never
 	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {

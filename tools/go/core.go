@@ -38,6 +38,7 @@ type environment struct {
 	servers         []netip.AddrPort
 	key             func() clientKey       // asked for each new session, since a key file may change
 	random          func(count int) []byte // from the kernel at each call, so that two copies of the process differ
+	warn            func(text string)      // must not block; may be nil
 	identity        []byte                 // by these 8 random bytes nodes know that sessions belong to one client
 
 	nowNs     int64 // a local clock that never steps

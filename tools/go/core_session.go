@@ -33,6 +33,7 @@ type session struct {
 	calls           []*call // in flight
 	slots           []*call
 	isDoubted       bool  // an unsigned error says that the node does not know the session
+	cannotResume    bool  // as the last renewal has said
 	isShared        bool  // a copy of this process has used the session, and keeps its locks
 	askedNs         int64 // of the first datagram since the last answer
 	roundTripNs     int64
@@ -258,6 +259,11 @@ func (s *session) takeRenewal(r reply) {
 	s.termNs = firstOf(renewal.termNs, s.termNs)
 	for r.status == statusOK && int64(len(s.slots)) < least(int64(renewal.slots), int64(s.slotsWanted)) {
 		s.slots = append(s.slots, nil)
+	}
+	if r.status == statusOK && s.cannotResume != (renewal.cannotResume != 0) {
+		if s.cannotResume = !s.cannotResume; s.cannotResume && s.env.warn != nil {
+			s.env.warn("a lock cannot be resumed, and ends with its lease: the node's table or quota of kept locks is full")
+		}
 	}
 	switch {
 	case r.status != statusOK:

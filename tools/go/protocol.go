@@ -996,6 +996,7 @@ type renewReply struct {
 	slots        uint32
 	evictions    uint32
 	waitingSlots uint64
+	cannotResume uint8
 	holdDigest   uint64
 }
 
@@ -1006,6 +1007,7 @@ func (r renewReply) put(out []byte) {
 	le.PutUint32(out[32:], r.slots)
 	le.PutUint32(out[36:], r.evictions)
 	le.PutUint64(out[56:], r.waitingSlots)
+	out[64] = r.cannotResume
 	le.PutUint64(out[80:], r.holdDigest)
 }
 
@@ -1016,6 +1018,7 @@ func decodeRenewReply(in []byte) (r renewReply) {
 	r.slots = le.Uint32(in[32:])
 	r.evictions = le.Uint32(in[36:])
 	r.waitingSlots = le.Uint64(in[56:])
+	r.cannotResume = in[64]
 	r.holdDigest = le.Uint64(in[80:])
 	return r
 }
@@ -1042,6 +1045,7 @@ func decodeCancelReply(in []byte) (r cancelReply) {
 type queryReply struct {
 	newestToken    uint64
 	leaseEndNs     int64
+	isSuspended    uint8
 	holders        uint32
 	waiters        uint32
 	previousChange uint64
@@ -1054,6 +1058,7 @@ type queryReply struct {
 func (r queryReply) put(out []byte) {
 	le.PutUint64(out[8:], r.newestToken)
 	le.PutUint64(out[16:], uint64(r.leaseEndNs))
+	out[24] = r.isSuspended
 	le.PutUint32(out[32:], r.holders)
 	le.PutUint32(out[36:], r.waiters)
 	le.PutUint64(out[56:], r.previousChange)
@@ -1066,6 +1071,7 @@ func (r queryReply) put(out []byte) {
 func decodeQueryReply(in []byte) (r queryReply) {
 	r.newestToken = le.Uint64(in[8:])
 	r.leaseEndNs = int64(le.Uint64(in[16:]))
+	r.isSuspended = in[24]
 	r.holders = le.Uint32(in[32:])
 	r.waiters = le.Uint32(in[36:])
 	r.previousChange = le.Uint64(in[56:])
@@ -1175,29 +1181,35 @@ func decodeValueReply(in []byte) (r valueReply) {
 
 // listReply: The More records have a ListedLock for each lock.
 type listReply struct {
-	nextPage uint64
+	nextPage  uint64
+	suspended uint64
 }
 
 func (r listReply) put(out []byte) {
 	le.PutUint64(out[8:], r.nextPage)
+	le.PutUint64(out[56:], r.suspended)
 }
 
 func decodeListReply(in []byte) (r listReply) {
 	r.nextPage = le.Uint64(in[8:])
+	r.suspended = le.Uint64(in[56:])
 	return r
 }
 
 // holdNotice: A push about one hold: it was revoked or recalled, or its holder should step down.
 type holdNotice struct {
-	token uint64
+	token       uint64
+	isTakenBack uint8
 }
 
 func (r holdNotice) put(out []byte) {
 	le.PutUint64(out[8:], r.token)
+	out[32] = r.isTakenBack
 }
 
 func decodeHoldNotice(in []byte) (r holdNotice) {
 	r.token = le.Uint64(in[8:])
+	r.isTakenBack = in[32]
 	return r
 }
 

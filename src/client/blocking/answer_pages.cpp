@@ -25,8 +25,10 @@ void read_held(const std::vector<std::uint8_t>& page, std::vector<OwnLock>& lock
   }
 }
 
-void read_listed(const std::vector<std::uint8_t>& page, std::vector<LockInUse>& locks) {
-  for (std::size_t at = 0; at + sizeof(wire::ListedLock) <= page.size();) {
+void read_listed(const client::Completion& answer, std::vector<LockInUse>& locks) {
+  const std::vector<std::uint8_t>& page = answer.page;
+  std::uint64_t suspended = wire::as<wire::ListReply>(answer.reply).suspended;
+  for (std::size_t at = 0; at + sizeof(wire::ListedLock) <= page.size(); suspended >>= 1) {
     const auto entry = wire::load<wire::ListedLock>(page.data() + at);
     at += sizeof(entry);
     if (entry.name_bytes == 0 || at + entry.name_bytes > page.size()) return;
@@ -35,7 +37,8 @@ void read_listed(const std::vector<std::uint8_t>& page, std::vector<LockInUse>& 
                      entry.is_kept != 0,
                      entry.holders,
                      entry.waiters,
-                     entry.newest_token});
+                     entry.newest_token,
+                     (suspended & 1) != 0});
     at += entry.name_bytes;
   }
 }
@@ -54,6 +57,7 @@ LockClaims claims_in(const client::Completion& query) {
   found.expected_wait_ns = state.wait_forecast_us * kMicrosecond;
   found.token = state.newest_token;
   found.kept_until_ns = state.kept_until_ns;
+  found.is_suspended = state.is_suspended != 0;
   const std::vector<std::uint8_t>& page = query.page;
   for (std::size_t at = 0; at + sizeof(wire::ClaimantRecord) <= page.size();) {
     const auto entry = wire::load<wire::ClaimantRecord>(page.data() + at);

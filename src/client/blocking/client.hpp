@@ -183,6 +183,7 @@ struct LockClaims {
   Nanoseconds expected_wait_ns = 0;  // of this client's wait, or of a new one; 0: unknown
   std::string value;                 // the newest holder's; empty if it has none
   Nanoseconds kept_until_ns = 0;     // TAI; 0 if the newest holder's lock is not kept
+  bool is_suspended = false;         // the newest holder may still resume
 };
 
 // A lock that somebody holds or waits for.
@@ -192,7 +193,8 @@ struct LockInUse {
   bool is_kept = false;
   std::uint32_t holders = 0;
   std::uint32_t waiters = 0;
-  std::uint64_t token = 0;  // the newest holder's
+  std::uint64_t token = 0;    // the newest holder's
+  bool is_suspended = false;  // that holder may still resume
 };
 
 struct PingAnswer {

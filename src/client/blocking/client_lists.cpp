@@ -73,7 +73,7 @@ Result<std::vector<LockInUse>> Client::list(std::string_view prefix) {
     operation.name = {options_.namespace_id, prefix.substr(0, wire::kKeyBytesMax)};
   std::vector<LockInUse> locks;
   const Status asked =
-      ask_owners(operation, [&](const Completion& page) { read_listed(page.page, locks); });
+      ask_owners(operation, [&](const Completion& page) { read_listed(page, locks); });
   if (!asked.ok()) return asked.error();
   std::erase_if(locks, [prefix](const LockInUse& lock) { return !lock.name.starts_with(prefix); });
   std::ranges::sort(locks, {}, &LockInUse::name);

@@ -261,6 +261,8 @@ void Locking::settle_confirmation(Flight& flight, const wire::Reply& reply, cons
 
 void Locking::take_renewal(const wire::RenewReply& reply, const LocalTime& now) {
   outbox_.note_evictions(reply.evictions);
+  if (!std::exchange(cannot_resume_, reply.cannot_resume != 0) && cannot_resume_)
+    outcomes_.tell({.kind = EventKind::kCannotResume});
   const std::uint64_t token = reply.lost_token;
   const bool has_same_map = lease_.knows(reply.map_version) && lease_.is_current(reply.map_version);
   audit_.compare(reply, has_same_map && reclaiming_ == 0 && token == 0, now);
@@ -281,6 +283,8 @@ void Locking::receive_notice(const wire::Reply& reply, const std::uint8_t* recor
   }
   if (reply.op == wire::Op::kStepDown) {
     const HeldLock* held = held_.find(reply.token);
+    if (held != nullptr && wire::as<wire::HoldNotice>(reply).is_taken_back != 0)
+      held->view->take_back();
     if (held != nullptr && held->view->ask_to_step_down())
       outcomes_.tell({.kind = EventKind::kStepDown, .token = reply.token});
     return;

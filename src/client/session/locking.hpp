@@ -96,6 +96,7 @@ class Locking {
   LockMoves moves_{held_, flights_, outbox_, outcomes_};
   HoldAudit audit_{held_, flights_, outbox_, moves_};
   std::size_t reclaiming_ = 0;  // the number of unanswered reclaims after the node's restart
+  bool cannot_resume_ = false;  // as the last renewal has said
 };
 
 }  // namespace driftlock::client

@@ -21,8 +21,8 @@ bool changes_one_node(const json& question) {
 bool gives_order(const json& question) {
   const std::string command = question.value("command", "");
   const std::string action = question.value("action", "list");
-  return changes_one_node(question) || command == "force_release" || command == "node_files" ||
-         command == "backup" ||
+  return changes_one_node(question) || command == "force_release" || command == "take_back" ||
+         command == "node_files" || command == "backup" ||
          (action != "list" && action != "show" && action != "where" && action != "busiest");
 }
 

@@ -5,6 +5,7 @@
 
 #include "src/base/printable.hpp"
 #include "src/client/blocking/client.hpp"
+#include "src/command/admin/held_lock.hpp"
 #include "src/command/admin/holders.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
@@ -20,46 +21,6 @@ struct ForceReleaseSettings : HoldersFilter {
   std::uint64_t token = 0;  // of the holder meant; 0: all
   bool is_confirmed = false;
 };
-
-struct NamedLock {
-  std::uint16_t namespace_id = 0;
-  std::string key;
-  bool is_meant = true;  // false: only its name is the same, in a namespace that was not given
-  std::string holders;   // in words
-  std::string space{};   // the namespace's name, if it has one
-
-  [[nodiscard]] std::string name() const {
-    return (space.empty() ? std::to_string(namespace_id) : space) + ":" + printable(key);
-  }
-};
-
-// Adds the held locks that `named` fits.
-void add_held(const SearchSettings& named, std::uint64_t token, const json& answer,
-              std::vector<NamedLock>& found) {
-  for (const json& lock : member(answer, "locks")) {
-    std::vector<std::string> holders;
-    for (const json& holder : member(lock, "holders")) {
-      if (token == 0 || member(holder, "token") == token)
-        holders.push_back(name_claimant(holder) + " with token " + text(holder, "token"));
-    }
-    const auto space = static_cast<std::uint16_t>(number(lock, "namespace"));
-    if (!holders.empty())
-      found.push_back({space, named.key, space == named.namespace_id, joined(holders, ", "),
-                       lock.value("namespace_name", "")});
-  }
-}
-
-int refuse_ambiguous(const SearchSettings& settings, const std::vector<NamedLock>& found,
-                     const Report& report) {
-  std::string message = "nothing was released: " + printable(settings.key) +
-                        " does not say which lock is meant; give its namespace with -n" +
-                        (found.size() > 1 ? ", or its --token" : "");
-  for (const NamedLock& each : found) {
-    message += "\n  -n " + std::to_string(each.namespace_id) + " " + printable(each.key) +
-               "  is held by " + each.holders;
-  }
-  return report.fail(kExitRefused, "ambiguous", message);
-}
 
 AdminAnswer order_release(const Settings& settings, std::uint16_t namespace_id,
                           const std::string& key, std::uint64_t token) {
@@ -164,18 +125,9 @@ int force_release_command(const ForceReleaseSettings& settings, const Report& re
   if (settings.key.empty()) {
     return report.fail(kExitUsage, "usage", "give a lock's name, --prefix or --client");
   }
-  if (const Status checked = check_lock_name(settings.key); !checked.ok())
-    return report.fail(kExitUsage, "usage", checked.error().message);
-  std::vector<NamedLock> found;
-  for (const SearchSettings& each : readings_of(settings)) {
-    const AdminAnswer answer = ask_admin(settings, question_for("holders", each));
-    if (!answer.ok()) return answer.fail(report);
-    add_held(each, settings.token, answer.value(), found);
-  }
-  if (found.size() > 1 || (found.size() == 1 && !found[0].is_meant))
-    return refuse_ambiguous(settings, found, report);
-  const NamedLock lock =
-      found.empty() ? NamedLock{settings.namespace_id, settings.key, true, ""} : found[0];
+  const FoundLock found = find_held_lock(settings, settings.token, report);
+  if (!found.lock) return found.exit_code;
+  const HeldLockName& lock = *found.lock;
   const AdminAnswer answer = order_release(settings, lock.namespace_id, lock.key, settings.token);
   if (!answer.ok()) return answer.fail(report);
   json result = answer.value();
@@ -189,8 +141,8 @@ int force_release_command(const ForceReleaseSettings& settings, const Report& re
 
 void add_force_release_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command("force-release",
-                                       "take a lock from its holders at once: safe only where what "
-                                       "it guards refuses old tokens, or they are gone");
+                                       "take a lock from its holders at once, although they may "
+                                       "work on; `take-back` is the safe way");
   auto& own = line.runs_with(force_release_command);
   // An empty filter would widen the other one.
   const auto not_empty = [](const std::string& word) {

@@ -163,6 +163,7 @@ json change_of(const std::string& key, const Result<LockClaims>& claims) {
   change["waiters"] = claims->waiters;
   change["token"] = claims->token;
   change["value"] = claims->value;
+  change["suspended"] = claims->is_suspended;
   if (claims->kept_until_ns != 0) change["kept_until_ns"] = claims->kept_until_ns;
   for (const Claimant& each : claims->claimants) {
     if (each.kind == wire::ClaimantKind::kWaits || each.token != claims->token) continue;
@@ -178,6 +179,7 @@ std::string describe_change(const std::string& key, const Result<LockClaims>& cl
   if (!claims.ok()) return name + ": " + claims.error().message;
   if (claims->holders == 0) return name + " is free";
   std::string hold = "  token " + std::to_string(claims->token);
+  if (claims->is_suspended) hold += "  suspended";
   if (claims->kept_until_ns != 0)
     hold += "  kept until " + format_until(claims->kept_until_ns - SystemClock().read().tai_ns);
   if (!claims->value.empty()) hold += "  value " + printable(claims->value);
@@ -278,8 +280,9 @@ int watch_command(const WatchSettings& settings, const Report& report) {
     show(claims);
     return kExitOk;
   }
-  std::jthread watcher(
-      [&](const std::stop_token& stop) { watch(*connection.client, settings.key, show, stop); });
+  std::jthread watcher([&](const std::stop_token& stop) {
+    watch(*connection.client, settings.key, show, stop, Suspensions::kTold);
+  });
   while (write_error == 0) {
     const auto signal = signals.wait(kSecond);
     if (signal && ends_program(signal->number)) return kExitOk;

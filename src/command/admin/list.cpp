@@ -18,7 +18,8 @@ std::string describe_in_use(const LockInUse& lock) {
     line += std::string("  ") + to_string(lock.mode) + "  holders " + std::to_string(lock.holders) +
             "  token " + std::to_string(lock.token);
   }
-  return line + (lock.is_kept ? "  kept" : "") + "  waiting " + std::to_string(lock.waiters);
+  return line + (lock.is_kept ? "  kept" : "") + (lock.is_suspended ? "  suspended" : "") +
+         "  waiting " + std::to_string(lock.waiters);
 }
 
 int list_command(const ListSettings& settings, const Report& report) {
@@ -37,7 +38,8 @@ int list_command(const ListSettings& settings, const Report& report) {
                      {"holders", lock.holders},
                      {"waiters", lock.waiters},
                      {"token", lock.token},
-                     {"kept", lock.is_kept}});
+                     {"kept", lock.is_kept},
+                     {"suspended", lock.is_suspended}});
     lines += (lines.empty() ? "" : "\n") + describe_in_use(lock);
   }
   report.result({{"locks", found}}, lines.empty() ? "no such lock is held or waited for" : lines);

@@ -10,6 +10,7 @@
 #include "hw/client/key_file.hpp"
 #include "hw/client/process_description.hpp"
 #include "hw/client/udp_transport.hpp"
+#include "hw/os/stderr_line.hpp"
 #include "src/base/printable.hpp"
 #include "src/client/blocking/answer_pages.hpp"
 #include "src/client/blocking/kept.hpp"
@@ -181,7 +182,10 @@ Connection connect(const HoldSettings& settings, Signals& signals,
     options.connect_ns = saturating_add(
         settings.wait_ns, client::patience_after(settings.wait_ns, settings.timeout_ns));
   options.agent = std::move(agent);
-  options.on_event = [&signals](const client::Event&) { signals.wake(); };
+  options.on_event = [&signals](const client::Event& event) {
+    if (event.kind == client::EventKind::kCannotResume) warn_if_room(client::kCannotResumeText);
+    signals.wake();
+  };
   options.is_interrupted = [] { return Signals::ending_signal() != 0; };
   Result<std::unique_ptr<Client>> client = connect_udp(settings.server, std::move(options));
   if (const int signal = Signals::ending_signal(); signal != 0 && !client.ok())

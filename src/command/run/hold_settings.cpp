@@ -5,6 +5,17 @@
 
 namespace driftlock::cli {
 
+job::Terms HoldSettings::job_terms() const {
+  job::Terms terms;
+  terms.children = children.value_or(lead ? Children::kStop : Children::kWait);
+  if (lead && !step_down_signal) terms.step_down = job::StepDown::kStop;
+  if (step_down_signal.value_or(0) != 0) terms.step_down = job::StepDown::kSignal;
+  terms.grace = Duration(grace_ns());
+  terms.resume_within = Duration(resume_within_ns);
+  terms.lock_delay = Duration(lock_delay_ns);
+  return terms;
+}
+
 void add_lock_options(CommandSyntax& line, HoldSettings& own) {
   line.lock_name(own.key, "the lock's name, 1 to 1024 bytes");
   line.duration("--wait,-w", own.wait_ns, "how long to wait for the lock [forever]");

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "src/command/command_syntax.hpp"
+#include "src/job/job_terms.hpp"
 
 namespace driftlock::cli {
 
@@ -31,13 +32,15 @@ struct HoldSettings : Settings {
   // The signal for the job if a node asks it to step down; 0: none. If unset, `lead` ends its job.
   std::optional<int> step_down_signal;
   // The option --children. If it is unset, `run` waits for them and `lead` stops them.
-  enum class Children : std::uint8_t { kWait, kStop, kLeave };
+  using Children = job::Children;
   std::optional<Children> children;
   bool cut_off = false;  // the kernel drops the job's packets once the lease is over
 
   [[nodiscard]] Nanoseconds grace_ns() const {
     return asked_grace_ns < 0 ? kSecond : asked_grace_ns;
   }
+  // Without what the node decides: the term and the longest hold.
+  [[nodiscard]] job::Terms job_terms() const;
 };
 
 void add_lock_options(CommandSyntax& line, HoldSettings& own);

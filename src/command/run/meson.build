@@ -14,4 +14,4 @@ command_run_lib = static_library('driftlock_command_run',
   'supervisor.cpp',
   'value.cpp',
   'watchdog.cpp',
-  dependencies: [bpf_dep, hw_client_dep, json_dep, tomlplusplus_dep])
+  dependencies: [bpf_dep, hw_client_dep, job_dep, json_dep, tomlplusplus_dep])

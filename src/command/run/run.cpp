@@ -112,18 +112,25 @@ void wait_out_lock_delay(Client& client, Lock& lock, Nanoseconds delay_ns, Signa
   }
 }
 
+std::string describe_loss(job::Cause cause, const std::string& key) {
+  if (cause == job::Cause::kHeldTooLong)
+    return key + " was held for too long (--hold-max, or the namespace's hold_max_ms)";
+  return cause == job::Cause::kTakenBack ? "an operator has taken " + key + " back"
+                                         : "the lease of " + key + " was lost";
+}
+
 int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettings& settings,
-                  const LeaseTimes& times, const Front& front, Signals& signals,
+                  const job::Terms& terms, const Front& front, Signals& signals,
                   const Report& report) {
   setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
   note_enclosing_hold(settings, lock.token());
   front.extensions->offer();
-  Supervisor supervisor(settings, times, front.pid, client, lock, *front.watchdog, report);
+  Supervisor supervisor(settings, terms, front.pid, client, lock, *front.watchdog, report);
   // For work, the library renews earlier, and waits until a lengthened lease has come.
   const auto work =
-      settings.lead || times.notice_ns > times.term_ns / 3
-          ? client.begin_work(lock.view(), {std::max(times.notice_ns, times.kill_ahead_ns)})
+      settings.lead || terms.notice() > terms.term / 3
+          ? client.begin_work(lock.view(), {std::max(terms.notice(), terms.kill_ahead()).count()})
           : nullptr;
   const auto fail = [&](const char* reason, const std::string& message) {
     client.end_work(work);
@@ -147,24 +154,23 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   }
   const int status = supervisor.watch(child, signals, *front.extensions);
   client.end_work(work);
-  if (is_failure(status) && !supervisor.stepped_down()) agent.report_failure();
-  const bool is_lost = lock.standing() == client::Standing::kLost || supervisor.lost_lease();
-  if (is_lost || supervisor.was_orphaned())
+  const job::Outcome& outcome = supervisor.outcome();
+  if (is_failure(status) && !outcome.stepped_down && outcome.lost != job::Cause::kTakenBack)
+    agent.report_failure();
+  const bool is_lost =
+      lock.standing() == client::Standing::kLost || outcome.lost != job::Cause::kNone;
+  if (is_lost || outcome.was_orphaned)
     wait_out_lock_delay(client, lock, settings.lock_delay_ns, signals);
   if (is_lost || !lock.valid()) {
     if (lock.valid()) static_cast<void>(client.unlock(lock));
     stand_again(front);
     return report.fail(
         kExitRunLost, "lost",
-        (supervisor.was_overlong()
-             ? printable(settings.key) +
-                   " was held for too long (--hold-max, or the namespace's hold_max_ms)"
-             : "the lease of " + printable(settings.key) + " was lost") +
-            "; the command was stopped");
+        describe_loss(outcome.lost, printable(settings.key)) + "; the command was stopped");
   }
   const Result<wire::Status> answer = client.unlock(lock);
   if (!answer.ok()) report.note(answer.error().message);
-  if (settings.lead && supervisor.stepped_down()) {
+  if (settings.lead && outcome.stepped_down) {
     stand_again(front);
     return kExitRunLost;
   }
@@ -192,19 +198,19 @@ int keep(HoldSettings settings, const Front& front, bool persists, Signals& sign
     if (persists && connection.exit_code == kExitUnreachable) stand_again(front);
     return report.fail(kExitRunFailed, "no_session", connection.message);
   }
-  const LeaseTimes times = plan_lease(*connection.client, settings, report);
+  const job::Terms terms = plan_job(*connection.client, settings, report);
   Taken taken = take(*connection.client, settings, signals, report, connection.began_ns);
   if (!taken.lock && persists && (taken.may_pass || taken.exit_code == kExitUnreachable))
     stand_again(front);
   if (!taken.lock) return report.fail(run_code(taken), taken.reason, taken.message);
-  return run_with_lock(*connection.client, *agent, *taken.lock, settings, times, front, signals,
+  return run_with_lock(*connection.client, *agent, *taken.lock, settings, terms, front, signals,
                        report);
 }
 
 // False if a part of the command may still run.
 bool end_command(const Watchdog& watchdog) {
   constexpr useconds_t kPauseUs = 500;
-  for (const Nanoseconds end_ns = local_now_ns() + kKillPatienceNs;; usleep(kPauseUs)) {
+  for (const Nanoseconds end_ns = local_now_ns() + job::kKillPatience.count();; usleep(kPauseUs)) {
     const bool is_late = local_now_ns() >= end_ns;
     watchdog.kill_job(getpid());
     while (waitpid(-1, nullptr, WNOHANG | __WALL) > 0) {
@@ -301,7 +307,7 @@ void add_job_options(CommandSyntax& line, HoldSettings& own) {
               "lead: stop it]")
       .translated(signal_to_number, "SIGNAL");
   const auto take_children = [&own](const std::string& word) {
-    using enum HoldSettings::Children;
+    using enum job::Children;
     own.children = word == "wait" ? kWait : (word == "stop" ? kStop : kLeave);
   };
   line.callback("--children", take_children,

@@ -52,8 +52,7 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const HoldSettings& settings) {
   void* const page =
       mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (page == MAP_FAILED) return errno_error("mmap");
-  made->resume_within_ns_ = settings.resume_within_ns;
-  made->freeze_overtime_ns_ = settings.lock_delay_ns / 2;
+  made->terms_ = settings.job_terms();
   made->shared_ = new (page) Shared();
   made->news_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_) ||
@@ -101,19 +100,20 @@ void Watchdog::freeze_job(pid_t root) {
   shared_->is_frozen = true;  // last, so that the keeper undoes a freeze that crosses its thaw
 }
 
-Watchdog::Freeze Watchdog::check_freeze(pid_t root) {
+job::Freeze Watchdog::check_freeze(pid_t root) {
+  using job::Freeze;
   // Stopping takes processor time too, and the kernel counts a running thread's time late.
   constexpr Nanoseconds kIdleNs = 5 * kMillisecond;
   constexpr Nanoseconds kIdlePerThreadNs = 100 * kMicrosecond;
   if (is_freeze_confirmed_) return Freeze::kConfirmed;
   const bool has_frozen = group_ && group_->has_frozen();
-  const TreeActivity job =
+  const TreeActivity tree =
       activity_below(root, [&](pid_t pid) { return has_frozen && group_->contains(pid); });
-  is_freeze_confirmed_ = job.has_stopped;
+  is_freeze_confirmed_ = tree.has_stopped;
   if (is_freeze_confirmed_) return Freeze::kConfirmed;
-  used_at_freeze_ns_ = std::min(used_at_freeze_ns_.value_or(kNever), job.used_ns);
-  const bool runs = job.used_ns - *used_at_freeze_ns_ > kIdleNs + job.threads * kIdlePerThreadNs;
-  return runs || job.is_amid_call ? Freeze::kWorksOn : Freeze::kPending;
+  used_at_freeze_ns_ = std::min(used_at_freeze_ns_.value_or(kNever), tree.used_ns);
+  const bool runs = tree.used_ns - *used_at_freeze_ns_ > kIdleNs + tree.threads * kIdlePerThreadNs;
+  return runs || tree.is_amid_call ? Freeze::kWorksOn : Freeze::kPending;
 }
 
 void Watchdog::forget_freeze() {
@@ -131,7 +131,7 @@ void Watchdog::thaw_job(pid_t root, bool continues) {
       root, [&](pid_t pid) { return has_thawed && group_->contains(pid) && !is_stopped(pid); });
 }
 
-Status Watchdog::begin_job(const Deadlines& deadlines) {
+Status Watchdog::begin_job(const job::Deadlines& deadlines) {
   sigevent event{};
   event.sigev_notify = SIGEV_SIGNAL;
   event.sigev_signo = SIGCONT;
@@ -143,12 +143,12 @@ Status Watchdog::begin_job(const Deadlines& deadlines) {
   return done();
 }
 
-void Watchdog::move(const Deadlines& deadlines) {
-  if (cut_off_) cut_off_->allow_until(deadlines.lease_ends_at_ns);
+void Watchdog::move(const job::Deadlines& deadlines) {
+  if (cut_off_) cut_off_->allow_until(deadlines.lease_ends.ns);
   // The two clock readings behind a deadline make it jitter.
-  const Nanoseconds before_ns = shared_->front_kills_at_ns.exchange(deadlines.front_kills_at_ns);
-  if (deadlines.front_kills_at_ns + kMillisecond < before_ns) eventfd_write(news_.get(), 1);
-  const Nanoseconds at_ns = std::max(deadlines.keeper_wakes_at_ns, local_now_ns() + kRepeatNs);
+  const Nanoseconds before_ns = shared_->front_kills_at_ns.exchange(deadlines.front_acts.ns);
+  if (deadlines.front_acts.ns + kMillisecond < before_ns) eventfd_write(news_.get(), 1);
+  const Nanoseconds at_ns = std::max(deadlines.keeper_wakes.ns, local_now_ns() + kRepeatNs);
   const itimerspec times{{0, kRepeatNs}, {at_ns / kSecond, at_ns % kSecond}};
   if (alarm_) timer_settime(*alarm_, TIMER_ABSTIME, &times, nullptr);
 }
@@ -187,7 +187,7 @@ bool Watchdog::enter_job() const {
     return false;
   }
   while (local_now_ns() >= shared_->front_kills_at_ns) {
-    if (resume_within_ns_ == 0) return false;
+    if (!terms_.resumes()) return false;
     usleep(kRepeatNs / kMicrosecond);  // the keeper kills this process if the lock is lost
   }
   return true;
@@ -203,10 +203,9 @@ Nanoseconds Watchdog::check(pid_t keeper) {
     forget_freeze();
     return at_ns == kNever ? -1 : at_ns - now_ns;
   }
-  if (now_ns - at_ns < resume_within_ns_) {
+  if (const Duration overdue(now_ns - at_ns); terms_.front_freezes(overdue)) {
     freeze_job(keeper);
-    if (check_freeze(keeper) != Freeze::kWorksOn || now_ns - at_ns < freeze_overtime_ns_)
-      return kRepeatNs;
+    if (!terms_.front_gives_up(check_freeze(keeper), overdue)) return kRepeatNs;
     if (shared_->front_kills_at_ns != at_ns) return 0;  // the keeper has thawed the job meanwhile
   }
   shared_->has_front_killed = true;

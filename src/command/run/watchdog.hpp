@@ -4,7 +4,7 @@
 //   keeper stopped               a timer of the kernel continues it before the lease ends
 //   keeper stuck                 the front kills the job at the deadline that the keeper shares
 //   keeper killed                the kernel continues the front, which kills the job
-//   front stopped or killed      the keeper ends the job (Supervisor)
+//   front stopped or killed      the keeper ends the job (JobControl)
 //   both killed                  a guard kills the control group, the kernel the process group
 //   both frozen, or killed       with --cut-off, the kernel drops the job's packets
 //
@@ -42,18 +42,10 @@ class Watchdog {
   void kill_job(pid_t root) const;
   // Freezes the job's control group, and stops the other processes below `root`.
   void freeze_job(pid_t root);
-  // The kernel freezes a thread only when it leaves its system call, which a large write delays.
-  enum class Freeze : std::uint8_t {
-    kConfirmed,
-    kPending,  // the other threads do nothing: they wait for a processor, or for the disk
-    kWorksOn,
-  };
   // Call it after freeze_job(), and then repeatedly: it compares with its first call.
-  [[nodiscard]] Freeze check_freeze(pid_t root);
+  [[nodiscard]] job::Freeze check_freeze(pid_t root);
   // `continues`: false if the user has stopped the job, too.
   void thaw_job(pid_t root, bool continues);
-  // The part of the lock delay for which a job that works on may still freeze.
-  [[nodiscard]] Nanoseconds freeze_overtime_ns() const { return freeze_overtime_ns_; }
   [[nodiscard]] bool is_job_frozen() const { return shared_->is_frozen; }
   [[nodiscard]] bool may_job_run() const { return shared_->front_kills_at_ns != kNever; }
   // Call it when the job is gone, before the lock may go to another.
@@ -61,14 +53,9 @@ class Watchdog {
   // Removes the control group, if it is empty.
   void clean_up() const;
 
-  // For the keeper. All times are local.
-  struct Deadlines {
-    Nanoseconds keeper_wakes_at_ns = 0;
-    Nanoseconds front_kills_at_ns = 0;
-    Nanoseconds lease_ends_at_ns = 0;
-  };
-  [[nodiscard]] Status begin_job(const Deadlines& deadlines);
-  void move(const Deadlines& deadlines);
+  // For the keeper.
+  [[nodiscard]] Status begin_job(const job::Deadlines& deadlines);
+  void move(const job::Deadlines& deadlines);
   void kill_with_both(pid_t process_group) const;
   [[nodiscard]] bool has_front_killed() const { return shared_->has_front_killed; }
   // The bytes that are still in the send queues of the job's TCP sockets. end_job() drops them.
@@ -95,8 +82,7 @@ class Watchdog {
   [[nodiscard]] Status make_group(bool cuts_off);
 
   const pid_t front_ = getpid();
-  Nanoseconds resume_within_ns_ = 0;
-  Nanoseconds freeze_overtime_ns_ = 0;
+  job::Terms terms_;
   bool is_freeze_confirmed_ = false;
   std::optional<Nanoseconds> used_at_freeze_ns_;  // the job's processor time
   Shared* shared_ = nullptr;                      // a page that both processes map

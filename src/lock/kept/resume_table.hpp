@@ -22,7 +22,7 @@ class ResumeTable {
  public:
   ResumeTable(std::uint32_t sessions_max, std::uint32_t holds_max,
               std::pmr::memory_resource* memory)
-      : roots_(sessions_max, memory), unrecorded_(memory) {
+      : roots_(sessions_max, memory), lacks_record_(sessions_max, memory), unrecorded_(memory) {
     unrecorded_.reserve(holds_max);
   }
 
@@ -32,6 +32,7 @@ class ResumeTable {
 
   void session_began(std::uint32_t session, std::uint8_t resume_root) {
     roots_[session] = resume_root;
+    lacks_record_[session] = false;
     if (resume_root != 0) begin_use();
   }
   void session_ended(std::uint32_t session) { roots_[session] = 0; }
@@ -43,7 +44,7 @@ class ResumeTable {
   }
 
   [[gnu::noinline]] void add_unrecorded(const UnrecordedHold& hold) {
-    if (unrecorded_.size() == unrecorded_.capacity()) return note_unresumable();
+    if (unrecorded_.size() == unrecorded_.capacity()) return note_unresumable(hold.session);
     unrecorded_.push_back(hold);
   }
   // Calls is_settled(UnrecordedHold&) for a few of the holds, in turn, and removes those for which
@@ -63,11 +64,20 @@ class ResumeTable {
   }
   // The total of holds that found no room for their record.
   [[nodiscard]] std::uint64_t unresumable() const { return unresumable_; }
-  void note_unresumable() { ++unresumable_; }
+  void note_unresumable(std::uint32_t session) {
+    ++unresumable_;
+    lacks_record_[session] = true;
+  }
+  // Whether that has happened to the session since it last held nothing.
+  [[nodiscard]] bool lacks_record(std::uint32_t session) const {
+    return is_in_use_ && lacks_record_[session];
+  }
+  void note_no_holds(std::uint32_t session) { lacks_record_[session] = false; }
 
  private:
   bool is_in_use_ = false;
   std::pmr::vector<std::uint8_t> roots_;  // by session: wire::OpenRequest::resume_root
+  std::pmr::vector<bool> lacks_record_;
   std::pmr::vector<UnrecordedHold> unrecorded_;
   std::size_t cursor_ = 0;
   std::uint64_t unresumable_ = 0;

@@ -67,7 +67,7 @@ bool Suspensions::record(UnrecordedHold& fresh, const ClockReading& now) {
   if (hold == nullptr && kept_.is_within_quota(ledger_.locks.namespace_of(fresh.lock)))
     hold = kept_.add(claim);
   if (hold == nullptr) {
-    ledger_.resumes.note_unresumable();
+    ledger_.resumes.note_unresumable(fresh.session);
     return true;
   }
   hold->stored.resume_ns = resume_ns;

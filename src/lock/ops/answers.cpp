@@ -35,6 +35,7 @@ void write_waiting(const Ledger& ledger, const RequestSlot& slot, wire::WaitRepl
   reply.evictions = renewal.evictions;
   reply.slots = ledger.sessions.at(session).slot_count;
   reply.hold_digest = ledger.sessions.at(session).holds;
+  reply.cannot_resume = reply.hold_digest != 0 && ledger.resumes.lacks_record(session);
   for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count && i < wire::kWaitSlotsMax;
        ++i) {
     if (ledger.sessions.slot(session, i).state == SlotState::kWaiting)
@@ -123,8 +124,11 @@ bool Answers::write(const PushRef& ref, Push& push) const {
       return session.state == SessionState::kActive;
     case PushRef::What::kPlace:
     case PushRef::What::kStepDown:
+    case PushRef::What::kTakeBack:
       push.reply = wire::Reply{};
       push.reply.op = ref.what == PushRef::What::kPlace ? Op::kPlace : Op::kStepDown;
+      if (ref.what == PushRef::What::kTakeBack)
+        wire::as<wire::HoldNotice>(push.reply).is_taken_back = 1;
       push.reply.token = ref.token;
       return true;
     case PushRef::What::kEarlyGrant:

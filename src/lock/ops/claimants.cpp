@@ -46,6 +46,7 @@ void tell_stored(const KeptTable& kept, wire::QueryReply& reply) {
   reply.value_serial =
       hold != nullptr && !hold->stored.value.empty() ? hold->stored.value_serial : 0;
   reply.kept_until_ns = hold != nullptr ? hold->stored.until_ns : 0;
+  reply.is_suspended = hold != nullptr && hold->is_suspended();
 }
 
 void write_next_change(Ledger& ledger, std::uint32_t session, const wire::QueryRequest& request,

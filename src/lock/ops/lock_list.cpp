@@ -10,8 +10,14 @@ namespace {
 constexpr std::uint32_t kListedPerPage = 2048;  // records that are scanned
 static_assert(sizeof(wire::ListedLock) + kNameBytesMax <= (wire::kOpsSentMax - 1) * kBodyBytes);
 
+struct Page {
+  Bodies bodies;
+  unsigned count = 0;
+  std::uint64_t suspended = 0;  // see wire::ListReply
+};
+
 // False if the page has no room for it.
-bool list_lock(const Ledger& ledger, std::uint32_t lock, std::string_view prefix, Bodies& bodies) {
+bool list_lock(const Ledger& ledger, std::uint32_t lock, std::string_view prefix, Page& page) {
   std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
   std::string_view name =
       ledger.descriptions.name_of(as_text({bytes.data(), ledger.locks.copy_key(lock, bytes)}));
@@ -26,9 +32,10 @@ bool list_lock(const Ledger& ledger, std::uint32_t lock, std::string_view prefix
                                 .holders = state.holders,
                                 .waiters = state.waiters,
                                 .newest_token = state.newest.token};
-  if (!bodies.has_room(sizeof(listed) + name.size())) return false;
-  bodies.append(&listed, sizeof(listed));
-  bodies.append(name.data(), name.size());
+  if (page.count == 64 || !page.bodies.has_room(sizeof(listed) + name.size())) return false;
+  page.bodies.append(&listed, sizeof(listed));
+  page.bodies.append(name.data(), name.size());
+  page.suspended |= std::uint64_t{hold != nullptr && hold->is_suspended()} << page.count++;
   return true;
 }
 
@@ -45,11 +52,13 @@ void write_lock_list(const Ledger& ledger, const SlotOwnership& ownership,
   const LockTable& locks = ledger.locks;
   auto lock = static_cast<std::uint32_t>(std::min<std::uint64_t>(request.page, locks.locks_end()));
   const std::uint32_t end = lock + std::min(kListedPerPage, locks.locks_end() - lock);
-  for (Bodies bodies(more); lock < end; ++lock) {
+  Page page{Bodies(more)};
+  for (; lock < end; ++lock) {
     if (!locks.in_use(lock) || locks.namespace_of(lock) != request.namespace_id) continue;
     if (ownership.duty_of_lock(lock).state == DutyState::kForeign) continue;
-    if (!list_lock(ledger, lock, as_text(request.key_bytes()), bodies)) break;
+    if (!list_lock(ledger, lock, as_text(request.key_bytes()), page)) break;
   }
+  reply.suspended = page.suspended;
   reply.next_page = lock < locks.locks_end() ? lock : 0;
 }
 

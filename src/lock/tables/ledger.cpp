@@ -102,6 +102,7 @@ bool Ledger::add_keeper(std::uint32_t lock, KeptHold& hold) {
   const bool has_room = add_keeper(lock, *hold);
   DRIFTLOCK_ASSERT(has_room);  // the holder's claim was freed just now
   locks.claim(hold->claim).since_us = holder.since_us;
+  if (hold->is_suspended() && changes.any()) log_change(lock, true);
   return true;
 }
 

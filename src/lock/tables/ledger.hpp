@@ -132,9 +132,11 @@ class Ledger {
                  std::uint32_t waited_us = 0) {
     note_step(claim, how, waited_us);
     const Claim& holder = locks.claim(claim);
-    sessions.at(holder.session).holds += digest_of_hold(holder.token);
-    if (resumes.may_resume(holder.session)) [[unlikely]]
+    if (resumes.may_resume(holder.session)) [[unlikely]] {
+      if (sessions.at(holder.session).holds == 0) resumes.note_no_holds(holder.session);
       resumes.add_unrecorded({holder.token, locks.lock_of(claim), holder.session});
+    }
+    sessions.at(holder.session).holds += digest_of_hold(holder.token);
     if (changes.any()) log_change(locks.lock_of(claim), true);
   }
   void change_token(std::uint32_t claim, std::uint64_t token, std::uint32_t waited_us) {

@@ -22,6 +22,7 @@ struct PushRef {
     kEarlyWanted,  // a recall of that early grant
     kPlace,        // the request that is parked at place `token` is to be asked again
     kStepDown,     // the hold with `token` should be released
+    kTakeBack,     // the same, by an operator's order
   };
   What what = What::kAnswer;
   std::uint8_t slot = wire::kNoSlot;

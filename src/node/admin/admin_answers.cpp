@@ -331,7 +331,9 @@ constexpr AdminCommand kAdminCommands[] = {
     {"node_files", never, [](const Asked& a) { return node_files_answer(a.view); }},
     {"backup", never, [](const Asked& a) { return backup_answer(a.view); }},
     {"force_release", never,
-     [](const Asked& a) { return force_release_answer(a.view, a.question, a.asker); }},
+     [](const Asked& a) { return take_lock_answer(a.view, a.question, a.asker); }},
+    {"take_back", never,
+     [](const Asked& a) { return take_lock_answer(a.view, a.question, a.asker); }},
     {"log_level", never, [](const Asked& a) { return log_level_answer(a.question); }},
     {"reload_keys", never, [](const Asked& a) { return reload_keys_answer(a.view); }},
     {"rehearse", never, [](const Asked& a) { return rehearse_answer(a.view, a.question); }},
@@ -401,11 +403,11 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   if (command == "clients") return clients_list_answer(view.for_holds(), question);
   const std::string action = command == "cluster" ? question.value("action", "") : "";
   const bool is_about_node = action == "remove" || action == "drain" || action == "undrain";
-  if (command != "force_release" && !is_about_node)
+  if (command != "force_release" && command != "take_back" && !is_about_node)
     return {{"error", "it does not know the command " + command}};
   const std::string asker = question.value("by", "") + " at node " + std::to_string(from);
   json answer = is_about_node ? cluster_answer(view, question, asker)
-                              : force_release_answer(view, question, asker);
+                              : take_lock_answer(view, question, asker);
   audit_order(view, question, answer, asker);
   return answer;
 }

@@ -51,6 +51,23 @@ class ForcedEndTask final : public EngineTask {
   bool is_awaited_ = false;
 };
 
+class TakeBackTask final : public EngineTask {
+ public:
+  TakeBackTask(const LockKey& name, std::uint64_t token, Duration grace)
+      : name_(name), token_(token), grace_(grace) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    has_begun_ = has_begun_ || engine.take_back(name_, token_, grace_, now);
+    return true;
+  }
+  [[nodiscard]] bool has_begun() const { return has_begun_; }
+
+ private:
+  const LockKey name_;
+  const std::uint64_t token_;
+  const Duration grace_;
+  bool has_begun_ = false;
+};
+
 // False if the lock is still taken after a time in which a working store answers.
 bool await_forced_end(const NodeView& view, const LockKey& name) {
   constexpr int kLooks = 100;
@@ -74,23 +91,19 @@ json pass_to_owner(const NodeView& view, json order, cluster::NodeId owner,
           {"reason", "unknown"}};
 }
 
-}  // namespace
+json take_back(const NodeView& view, const LockKey& name, const json& question) {
+  constexpr std::int64_t kGraceMaxMs = 86'400'000;
+  const std::int64_t grace_ms = question.value("grace_ms", std::int64_t{0});
+  if (grace_ms < 0 || grace_ms > kGraceMaxMs) return {{"error", "a grace is at most one day"}};
+  TakeBackTask task(name, question.value("token", std::uint64_t{0}),
+                    Duration(grace_ms * kMillisecond));
+  for (const auto& lcore : view.lcores) lcore->shard->ask(task);
+  if (task.has_begun()) return {{"begun", true}};
+  return {{"error", "no client has that hold now, or too many holds are being taken back"},
+          {"reason", "not_held"}};
+}
 
-json force_release_answer(const NodeView& view, const json& question, const std::string& asker) {
-  const std::string key = question.value("key", "");
-  const std::int64_t space = question.value("namespace", std::int64_t{0});
-  if (key.empty() || key.size() > kNameBytesMax || space < 0 || space > 65535) {
-    return {
-        {"error", "force_release wants a key of 1 to 1024 bytes and a namespace of 0 to 65535"}};
-  }
-  if (is_for_cluster(view.for_peers(), question)) {
-    const cluster::NodeId owner =
-        view.cluster->report().map.slots[slot_named_by(question)].owner.node;
-    if (owner != 0 && owner != view.node_id()) return pass_to_owner(view, question, owner, asker);
-  }
-  const std::string known = key_of_name(key);
-  const LockKey name{static_cast<std::uint16_t>(space),
-                     {reinterpret_cast<const std::uint8_t*>(known.data()), known.size()}};
+json force_release(const NodeView& view, const LockKey& name, const json& question) {
   ForceReleaseTask task(name, question.value("token", std::uint64_t{0}));
   for (const auto& lcore : view.lcores) lcore->shard->ask(task);
   const bool is_free = await_forced_end(view, name);
@@ -115,6 +128,25 @@ json force_release_answer(const NodeView& view, const json& question, const std:
         trouble;
   }
   return answer;
+}
+
+}  // namespace
+
+json take_lock_answer(const NodeView& view, const json& question, const std::string& asker) {
+  const std::string command = question.value("command", "");
+  const std::string key = question.value("key", "");
+  const std::int64_t space = question.value("namespace", std::int64_t{0});
+  if (key.empty() || key.size() > kNameBytesMax || space < 0 || space > 65535)
+    return {{"error", command + " wants a key of 1 to 1024 bytes and a namespace of 0 to 65535"}};
+  if (is_for_cluster(view.for_peers(), question)) {
+    const cluster::NodeId owner =
+        view.cluster->report().map.slots[slot_named_by(question)].owner.node;
+    if (owner != 0 && owner != view.node_id()) return pass_to_owner(view, question, owner, asker);
+  }
+  const std::string known = key_of_name(key);
+  const LockKey name{static_cast<std::uint16_t>(space),
+                     {reinterpret_cast<const std::uint8_t*>(known.data()), known.size()}};
+  return (command == "take_back" ? take_back : force_release)(view, name, question);
 }
 
 json log_level_answer(const json& question) {

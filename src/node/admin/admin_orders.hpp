@@ -10,9 +10,10 @@ namespace driftlock {
 
 // {"command": "force_release", "namespace": 0, "key": "...", "token": 0}: takes the lock from its
 // holders at once, whatever they were promised; with a token, from the one that has it.
-[[nodiscard]] nlohmann::json force_release_answer(const NodeView& view,
-                                                  const nlohmann::json& question,
-                                                  const std::string& asker);
+// {"command": "take_back", ..., "token": 7, "grace_ms": 0}: begins to take that hold back; see
+// TakeBacks.
+[[nodiscard]] nlohmann::json take_lock_answer(const NodeView& view, const nlohmann::json& question,
+                                              const std::string& asker);
 // {"command": "log_level", "level": "debug"}
 [[nodiscard]] nlohmann::json log_level_answer(const nlohmann::json& question);
 // {"command": "reload_keys"}: as SIGHUP does.

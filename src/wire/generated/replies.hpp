@@ -199,7 +199,9 @@ struct [[gnu::packed, gnu::may_alias]] RenewReply {
   std::array<std::uint8_t, 16> reserved_40{};
   // with `tells_holds`: a bit for each request slot that waits
   std::uint64_t waiting_slots = 0;
-  std::array<std::uint8_t, 16> reserved_64{};
+  // 1: the node had no room to store a hold of this session, so that hold ends with its lease
+  std::uint8_t cannot_resume = 0;
+  std::array<std::uint8_t, 15> reserved_65{};
   // with `tells_holds`: the digest of the session's holds
   std::uint64_t hold_digest = 0;
   std::array<std::uint8_t, 4> reserved_88{};
@@ -236,7 +238,9 @@ struct [[gnu::packed, gnu::may_alias]] QueryReply {
   std::uint64_t newest_token = 0;
   // the latest lease end of the holders
   std::int64_t lease_end_ns = 0;
-  std::array<std::uint8_t, 8> reserved_24{};
+  // 1: the newest holder's lease has run out, and the holder may still resume
+  std::uint8_t is_suspended = 0;
+  std::array<std::uint8_t, 7> reserved_25{};
   std::uint32_t holders = 0;
   std::uint32_t waiters = 0;
   std::array<std::uint8_t, 16> reserved_40{};
@@ -360,7 +364,10 @@ struct [[gnu::packed, gnu::may_alias]] ListReply {
   std::uint32_t sequence = 0;
   // 0 after the last page
   std::uint64_t next_page = 0;
-  std::array<std::uint8_t, 76> reserved_16{};
+  std::array<std::uint8_t, 40> reserved_16{};
+  // a bit for each lock of this page, from the lowest: its newest holder is suspended
+  std::uint64_t suspended = 0;
+  std::array<std::uint8_t, 28> reserved_64{};
   std::uint32_t map_version = 0;
 };
 static_assert(sizeof(ListReply) == 96);
@@ -373,7 +380,10 @@ struct [[gnu::packed, gnu::may_alias]] HoldNotice {
   Mode mode = Mode::kExclusive;
   std::uint32_t sequence = 0;
   std::uint64_t token = 0;
-  std::array<std::uint8_t, 76> reserved_16{};
+  std::array<std::uint8_t, 16> reserved_16{};
+  // 1: an operator asks for the step-down, and the node revokes the hold unless it is released
+  std::uint8_t is_taken_back = 0;
+  std::array<std::uint8_t, 59> reserved_33{};
   std::uint32_t map_version = 0;
 };
 static_assert(sizeof(HoldNotice) == 96);

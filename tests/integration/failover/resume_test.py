@@ -69,10 +69,15 @@ class Job:
 
 
 def outlast_a_cut(service, job):
+    watcher = service.spawn(service.command_line(1, "watch", "job"))
+    watcher.wait_for("is held")
     with cut_off():
         job.expect_frozen()
-        until("it is listed", lambda: "suspended" in service.command(1, "holders")[1])
+        for command in ("holders", "list"):
+            until("it is listed", lambda words=command: "suspended" in service.command(1, words)[1])
+        watcher.wait_for("suspended")
     job.expect_working()
+    until(lambda: watcher.output, lambda: "suspended" not in watcher.output.splitlines()[-1])
 
 
 def case_job_is_frozen_and_thawed(service):
@@ -236,6 +241,12 @@ def case_python_lock(service):
     until("the other lock is free", lambda: not client.query("released").holders)
     if client.native:
         run(["env", "-u", "IN_OWN_NETWORK", "DRIFTLOCK_LIBRARY=none", sys.executable, *sys.argv[:3], "python_lock"])
+
+
+def case_holder_learns_that_it_cannot_resume(service):
+    service.start(limits__kept_max=1)
+    service.ask(1, "lock", "kept", "--detach", "--term", "1h")
+    Job(service).process.wait_for("cannot be resumed")
 
 
 def case_wrong_options(service):

@@ -151,8 +151,12 @@ def case_a_restore_loses_nothing(service: Service) -> None:
     until("the later lock is kept", lambda: service.ask(1, "holders", "later")["locks"])
 
 
-def case_a_file_of_format_1(service: Service) -> None:
-    saved = bytes.fromhex((pathlib.Path(__file__).parent / "backup_1.hex").read_text())
+def case_a_file_of_format_2(service: Service) -> None:
+    case_a_file_of_format_1(service, "backup_2.hex")
+
+
+def case_a_file_of_format_1(service: Service, name: str = "backup_1.hex") -> None:
+    saved = bytes.fromhex((pathlib.Path(__file__).parent / name).read_text())
     (service.folder / BACKUP[-1]).write_bytes(saved)
     service.start_etcd()
     service.configure(1)

@@ -89,6 +89,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (!options.has_safeguards) line += " --no-safeguards";
   if (options.reboots) line += " --wrong-reboots";
   if (options.loses_state) line += " --lose-state";
+  if (options.runs_job) line += " --run";
   if (options.resumes) line += " --resume";
   if (options.keeps_locks) line += " --kept-locks";
   if (options.advances) line += " --advances";
@@ -297,6 +298,8 @@ int main(int argc, char** argv) {
                "nodes of a cluster reboot, and one comes back with a wrong time of day");
   app.add_flag("--lose-state", options.loses_state,
                "all disks and etcd are emptied or rolled back together, a few times");
+  app.add_flag("--run", options.runs_job,
+               "the decisions of `driftlock run`, against a model of a job");
   app.add_flag("--resume", options.resumes, "three programs in four may resume their locks");
   app.add_flag("--kept-locks", options.keeps_locks,
                "programs also use kept locks, values and groups over several nodes");

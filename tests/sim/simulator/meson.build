@@ -18,6 +18,8 @@ sim_sources = files(
   'oracle.cpp',
   'piped_core.cpp',
   'predictor.cpp',
+  'run/job_model.cpp',
+  'run/run_world.cpp',
   'runner.cpp',
   'single.cpp',
   'survived_faults.cpp',
@@ -25,14 +27,14 @@ sim_sources = files(
   'world_faults.cpp')
 sim_main_lib = static_library('driftlock_sim_main', 'main.cpp', override_options: wiring,
   dependencies: [base_dep, cli11_dep])
-sim_deps = [agent_dep, client_dep, cluster_dep, predict_dep, check_dep, threads_dep]
+sim_deps = [agent_dep, client_dep, cluster_dep, job_dep, predict_dep, check_dep, threads_dep]
 sim_lib = static_library('driftlock_sim', sim_sources, 'no_mutations.cpp',
   pic: false, dependencies: sim_deps)
 
 # The deliberate bugs of mutations.py: a second simulator, from a changed copy of these folders.
 if get_option('mutants')
-  mutant_folders = ['src/agent', 'src/client/routing', 'src/client/session', 'src/cluster', 'src/gossip', 'src/lock',
-    'tests/sim/simulator']
+  mutant_folders = ['src/agent', 'src/client/routing', 'src/client/session', 'src/cluster', 'src/gossip', 'src/job',
+    'src/lock', 'tests/sim/simulator']
   mutant_outputs = ['mutant_table.cpp']
   foreach folder : mutant_folders
     mutant_outputs += 'mutant_' + folder.split('/')[-1] + '.cpp'

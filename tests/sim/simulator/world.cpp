@@ -3,6 +3,7 @@
 
 #include "tests/sim/history/linearizability.hpp"
 #include "tests/sim/simulator/invariants.hpp"
+#include "tests/sim/simulator/run/run_world.hpp"
 
 namespace driftlock::sim {
 namespace {
@@ -405,6 +406,7 @@ Verdict World::run() {
 }
 
 Verdict run_seed(const SimOptions& options) {
+  if (options.runs_job) return run_job_seed(options);
   check_invariants_of(options.seed);
   Verdict verdict = World(options).run();
   if (!options.compare || !options.has_safeguards || verdict.check != "availability")

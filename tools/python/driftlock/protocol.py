@@ -1209,7 +1209,7 @@ class ReclaimListReply(NamedTuple):
         return cls._make(values)
 
 
-RENEW_REPLY_LAYOUT = struct.Struct("<BBBBIQqqII16xQ16xQ4xI")
+RENEW_REPLY_LAYOUT = struct.Struct("<BBBBIQqqII16xQB15xQ4xI")
 
 
 class RenewReply(NamedTuple):
@@ -1225,6 +1225,7 @@ class RenewReply(NamedTuple):
     slots: int = 0
     evictions: int = 0
     waiting_slots: int = 0
+    cannot_resume: int = 0
     hold_digest: int = 0
     map_version: int = 0
 
@@ -1262,7 +1263,7 @@ class CancelReply(NamedTuple):
         return cls._make(values)
 
 
-QUERY_REPLY_LAYOUT = struct.Struct("<BBBBIQq8xII16xQQqQII")
+QUERY_REPLY_LAYOUT = struct.Struct("<BBBBIQqB7xII16xQQqQII")
 
 
 class QueryReply(NamedTuple):
@@ -1275,6 +1276,7 @@ class QueryReply(NamedTuple):
     sequence: int = 0
     newest_token: int = 0
     lease_end_ns: int = 0
+    is_suspended: int = 0
     holders: int = 0
     waiters: int = 0
     previous_change: int = 0
@@ -1419,7 +1421,7 @@ class ValueReply(NamedTuple):
         return cls._make(values)
 
 
-LIST_REPLY_LAYOUT = struct.Struct("<BBBBIQ76xI")
+LIST_REPLY_LAYOUT = struct.Struct("<BBBBIQ40xQ28xI")
 
 
 class ListReply(NamedTuple):
@@ -1430,6 +1432,7 @@ class ListReply(NamedTuple):
     mode: int = Mode.EXCLUSIVE
     sequence: int = 0
     next_page: int = 0
+    suspended: int = 0
     map_version: int = 0
 
     def pack(self) -> bytes:
@@ -1442,7 +1445,7 @@ class ListReply(NamedTuple):
         return cls._make(values)
 
 
-HOLD_NOTICE_LAYOUT = struct.Struct("<BBBBIQ76xI")
+HOLD_NOTICE_LAYOUT = struct.Struct("<BBBBIQ16xB59xI")
 
 
 class HoldNotice(NamedTuple):
@@ -1453,6 +1456,7 @@ class HoldNotice(NamedTuple):
     mode: int = Mode.EXCLUSIVE
     sequence: int = 0
     token: int = 0
+    is_taken_back: int = 0
     map_version: int = 0
 
     def pack(self) -> bytes:

@@ -38,6 +38,7 @@ class Session:
         self.asked_ns = NEVER  # of the first datagram since the last answer
         self.round_trip_ns = min(opened.round_trip_ns, _LAST_RETRY_NS)
         self.renewed_ns = 0  # when the last successful renewal was first sent
+        self._cannot_resume = False
         self.repairs = 0  # of holds; renewals report them
         self._sequences = [0] * opened.reply.slots
         self._keep_numbers = iter(range(1, 1 << 32))  # by these the node knows a late copy of a keep_for
@@ -202,6 +203,11 @@ class Session:
         is_renewed = reply.status == Status.OK
         self.term_ns = reply.term_ns or self.term_ns
         self._renew_ns = min(self._renew_ns, self._next_renewal(3 if is_renewed else 10))
+        if is_renewed and reply.cannot_resume != self._cannot_resume:
+            self._cannot_resume = not self._cannot_resume
+            if self._cannot_resume:
+                self._context.warnings.append("a lock cannot be resumed, and ends with its lease: the node's table or "
+                                              "quota of kept locks is full")
         if is_renewed and reply.lost_token not in (0, self._heard_loss):  # the node reports one loss at a time
             self._heard_loss, self._renew_ns = reply.lost_token, 0
 

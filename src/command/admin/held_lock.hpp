@@ -1,0 +1,36 @@
+// The one lock that an operator means by a name, for the commands that take it from its holders.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "src/base/printable.hpp"
+#include "src/command/admin/lock_names.hpp"
+#include "src/command/report.hpp"
+
+namespace driftlock::cli {
+
+struct HeldLockName {
+  std::uint16_t namespace_id = 0;
+  std::string key;
+  bool is_meant = true;   // false: only its name is the same, in a namespace that was not given
+  std::string holders{};  // in words
+  std::string space{};    // the namespace's name, if it has one
+  std::vector<std::uint64_t> tokens{};
+
+  [[nodiscard]] std::string name() const {
+    return (space.empty() ? std::to_string(namespace_id) : space) + ":" + printable(key);
+  }
+};
+
+struct FoundLock {
+  std::optional<HeldLockName> lock;  // it may have no holder
+  int exit_code = 0;                 // without a lock; the error has been reported
+};
+
+// Refuses a name that fits several held locks. `token`: of the holder meant; 0: all.
+[[nodiscard]] FoundLock find_held_lock(const SearchSettings& settings, std::uint64_t token,
+                                       const Report& report);
+
+}  // namespace driftlock::cli

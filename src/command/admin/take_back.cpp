@@ -1,0 +1,102 @@
+// `driftlock take-back`: ends a lock's holds in order (src/lock/take_backs.hpp), and waits for
+// that.
+#include <chrono>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "src/command/admin/held_lock.hpp"
+#include "src/command/admin/holders.hpp"
+#include "src/command/admin/phrases.hpp"
+#include "src/command/commands.hpp"
+
+namespace driftlock::cli {
+namespace {
+
+using nlohmann::json;
+
+struct TakeBackSettings : SearchSettings {
+  std::uint64_t token = 0;  // of the holder meant; 0: all
+  Nanoseconds grace_ns = 2 * kSecond;
+};
+
+// The holders that still have one of the lock's tokens.
+std::vector<json> holders_left(const HeldLockName& lock, const json& answer) {
+  std::vector<json> left;
+  for (const json& each : member(answer, "locks")) {
+    for (json holder : member(each, "holders")) {
+      holder["node"] = member(each, "node");
+      if (std::ranges::count(lock.tokens, holder.value("token", std::uint64_t{0})) != 0)
+        left.push_back(std::move(holder));
+    }
+  }
+  return left;
+}
+
+// A node forgets the order if the hold moves to another node or session, so it is then given again.
+int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
+                    const Report& report) {
+  json question{{"command", "holders"},
+                {"scope", "cluster"},
+                {"namespace", lock.namespace_id},
+                {"key", lock.key}};
+  std::map<std::uint64_t, json> ordered_at;  // by token
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+    const AdminAnswer answer = ask_admin(settings, question);
+    if (!answer.ok()) return answer.fail(report);
+    const std::vector<json> left = holders_left(lock, answer.value());
+    if (left.empty() && !answer.value().contains("incomplete")) return kExitOk;
+    for (const json& holder : left) {
+      if (holder.contains("kept_until_ns") && member(holder, "session_id") == 0) {
+        return report.fail(kExitRefused, "kept",
+                           lock.name() +
+                               " is a kept lock, whose holder cannot be told: wait for its end, or "
+                               "use `driftlock force-release`");
+      }
+      const json place{holder["node"], holder["session_id"]};
+      if (ordered_at[holder["token"]] == place) continue;
+      json order = question;
+      order.update({{"command", "take_back"},
+                    {"token", holder["token"]},
+                    {"grace_ms", settings.grace_ns / kMillisecond}});
+      const AdminAnswer begun = ask_admin(settings, order);
+      if (begun.ok()) ordered_at[holder["token"]] = place;
+      if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
+        return begun.fail(report);
+    }
+  }
+}
+
+int take_back_command(const TakeBackSettings& settings, const Report& report) {
+  if (settings.key.empty()) return report.fail(kExitUsage, "usage", "give a lock's name");
+  const FoundLock found = find_held_lock(settings, settings.token, report);
+  if (!found.lock) return found.exit_code;
+  const HeldLockName& lock = *found.lock;
+  if (lock.tokens.empty()) {
+    return report.fail(kExitRefused, "not_held",
+                       "no holder of " + lock.name() + " is known" +
+                           (settings.token == 0 ? "" : " by that token"));
+  }
+  if (!report.json()) report.note("taking " + lock.name() + " back from " + lock.holders);
+  if (const int code = await_take_back(settings, lock, report); code != kExitOk) return code;
+  report.result({{"released", lock.tokens.size()},
+                 {"namespace", lock.namespace_id},
+                 {"key", lock.key},
+                 {"held_by", lock.holders}},
+                "took " + lock.name() + " back");
+  return kExitOk;
+}
+
+}  // namespace
+
+void add_take_back_command(CommandSyntax& parent) {
+  CommandSyntax& line = parent.command(
+      "take-back", "tell a lock's holders to stop, and pass the lock on after they have");
+  auto& own = line.runs_with(take_back_command);
+  line.option("key", own.key, "the lock's name, or NAMESPACE:NAME as lists print it");
+  line.duration("--grace", own.grace_ns,
+                "the time for a holder to release by itself; at least its lease term [2s]");
+  line.option("--token", own.token, "only from the holder with this token");
+}
+
+}  // namespace driftlock::cli

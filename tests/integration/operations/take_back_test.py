@@ -1,0 +1,44 @@
+"""`driftlock take-back`: the next holder starts only after the former one has stopped.
+
+usage: take_back_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
+"""
+from harness import until
+from service import run_cases
+
+
+def case_job_gets_its_grace(service):
+    service.start_etcd()
+    service.three_nodes()
+    log = service.folder / "log"
+    slow = f"trap 'sleep 1; echo first ends >>{log}; exit' TERM; echo runs; while :; do sleep 0.05; done"
+    first = service.spawn(service.command_line(1, "run", "job", "--grace", "20s", "--", "sh", "-c", slow))
+    first.wait_for("runs")
+    second = service.spawn(service.command_line(1, "run", "job", "--", "sh", "-c", f"echo second begins >>{log}"))
+    until("the second waits", lambda: service.ask(1, "holders", "job")["locks"][0]["waiters"])
+    other = next(number for number in service.nodes if number != service.ask(1, "cluster", "where", "job")["node"])
+    assert service.ask(other, "take-back", "job")["released"] == 1
+    assert (first.wait(), second.wait()) == (123, 0) and "an operator has taken job back" in first.output
+    assert log.read_text() == "first ends\nsecond begins\n"
+
+
+def case_holder_that_goes_on_loses_only_that_lock(service):
+    service.start(lease__term_default_ms=1000)
+    client = service.client()
+    taken, other = client.lock("taken"), client.lock("other")
+    order = service.spawn(service.command_line(1, "take-back", "taken", "--grace", "1s"))
+    service.client().lock("taken", wait=60)
+    assert not taken.still_held() and other.still_held()
+    assert order.wait() == 0, order.output
+
+
+def case_nothing_to_take(service):
+    service.start()
+    code, said = service.command(1, "take-back", "free")
+    assert code == 1 and "no holder" in said, said
+    service.ask(1, "lock", "kept", "--detach", "--term", "1h")
+    code, said = service.command(1, "take-back", "kept")
+    assert code == 1 and "force-release" in said, said
+
+
+if __name__ == "__main__":
+    run_cases(globals())
