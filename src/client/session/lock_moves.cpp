@@ -140,12 +140,13 @@ std::optional<MovingLock> LockMoves::take_out(std::uint64_t token, HeldLock& hel
     const bool converts =
         flight.record.op == wire::Op::kConvert && wire::token_of(flight.record) == token;
     if (converts || flight.asks_for(name)) flight.moved_tokens.push_back(token);
-    if (flight.asker == Asker::kNobody || wire::token_of(flight.record) != token) return;
+    if (wire::token_of(flight.record) != token) return;
     const Nanoseconds took_ns = now.local_ns - flight.submitted_ns;
-    if (converts) {
+    if (converts && flight.asker != Asker::kNobody) {
       outcomes_.add(flight.id, wire::Op::kConvert, Verdict::kSessionLost, took_ns);
       flight.asker = Asker::kNobody;
-    } else if (flight.record.op == wire::Op::kRelease && held.depth > 0) {
+    } else if (flight.record.op == wire::Op::kRelease && !flight.is_counted && held.depth > 0) {
+      // A release counts even if its program has stopped waiting for the answer.
       release_on_its_way(token, held, flight.id, flight.asker, took_ns);
       flight.asker = Asker::kNobody;
       flight.is_counted = true;

@@ -404,6 +404,8 @@ void SimClient::release(Task& task) {
   operation.mode = hold.mode;
   operation.permits = hold.permits;
   operation.token = hold.token;
+  // The program may stop waiting for the answer before the lease ends or the lock moves.
+  if (hold.token % 3 == 0) operation.patience_ns = 100 * kMillisecond;
   drop(hold);
   task.fenced = operation.name.namespace_id == kFenceNamespace;
   task.doing = Doing::kReleasing;

@@ -28,6 +28,24 @@ TEST_F(ClientInCluster, AReleaseThatMeetsAnOwnerWithoutItsLeaseIsHeardLater) {
   EXPECT_TRUE(client_->idle());
 }
 
+TEST_F(ClientInCluster, ALockIsNotReclaimedAfterItsReleaseHasTimedOut) {
+  begin(1);
+  nodes_[slot(0) % 2].unheard = [](wire::Op op) { return op == wire::Op::kRelease; };
+  Operation release;
+  release.op = wire::Op::kRelease;
+  release.name = name(0);
+  release.token = done_[0].reply.token;
+  release.patience_ns = 50 * kMillisecond;
+  client_->submit(release, now());
+  run(100 * kMillisecond);
+  ASSERT_EQ(done_.back().verdict, client::Verdict::kUnreachable);
+  give(slot(0), 2, 8);
+  tell_all();
+  run(2 * kSecond);
+  EXPECT_EQ(client_->locks_held(), 0U);
+  EXPECT_EQ(nodes_[2].engine->gauges().reclaims.read(), 0U);
+}
+
 TEST_F(ClientInCluster, AFormerOwnerDoesNotExtendALockWhoseOwnerHasNoAddress) {
   begin(1);
   unknown_ = 2;
