@@ -12,7 +12,7 @@ constexpr Duration kAskAgain{200 * kMillisecond};
 TakeBacks::TakeBacks(Ledger& ledger, Outputs& out, Suspects& suspects, Sessions& sessions,
                      std::pmr::memory_resource* memory)
     : ledger_(ledger), out_(out), suspects_(suspects), sessions_(sessions), holds_(memory) {
-  holds_.reserve(kHoldsMax);
+  holds_.reserve(ledger.options.take_backs_max);
 }
 
 bool TakeBacks::begin(std::uint32_t lock, std::uint64_t token, Duration grace,
@@ -22,7 +22,7 @@ bool TakeBacks::begin(std::uint32_t lock, std::uint64_t token, Duration grace,
   if (std::ranges::count(holds_, token, &Hold::token) != 0) return true;
   const std::uint32_t index = ledger_.locks.claim(claim).session;
   const Session& session = ledger_.sessions.at(index);
-  if (!session.has_client() || holds_.size() == kHoldsMax) return false;
+  if (!session.has_client() || holds_.size() == ledger_.options.take_backs_max) return false;
   holds_.push_back({token,
                     session.id,
                     lock,

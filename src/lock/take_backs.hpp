@@ -20,8 +20,6 @@ namespace driftlock {
 
 class TakeBacks {
  public:
-  static constexpr std::size_t kHoldsMax = 256;
-
   TakeBacks(Ledger& ledger, Outputs& out, Suspects& suspects, Sessions& sessions,
             std::pmr::memory_resource* memory);
 

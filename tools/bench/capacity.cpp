@@ -46,7 +46,8 @@ EngineOptions sized(std::uint32_t sessions, std::uint32_t slots, std::uint32_t l
   EngineOptions options;
   options.sessions = {.sessions_max = sessions, .slots_per_session = slots};
   options.locks = {.locks_max = locks, .claims_max = kFew, .long_keys_max = kFew, .hash_seed = 7};
-  options.kept_max = 0;  // a table with a limit of its own, at no cost for each session or lock
+  // These tables have limits of their own, and cost nothing for each session or lock.
+  options.kept_max = options.take_backs_max = 0;
   return options;
 }
 

@@ -25,6 +25,7 @@ std::vector<json> holders_left(const HeldLockName& lock, const json& answer) {
   std::vector<json> left;
   for (const json& each : member(answer, "locks")) {
     for (json holder : member(each, "holders")) {
+      if (text(holder, "kept_for") == "early grant") continue;  // the next acquire recalls it
       holder["node"] = member(each, "node");
       if (std::ranges::count(lock.tokens, holder.value("token", std::uint64_t{0})) != 0)
         left.push_back(std::move(holder));
@@ -47,12 +48,6 @@ int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
     const std::vector<json> left = holders_left(lock, answer.value());
     if (left.empty() && !answer.value().contains("incomplete")) return kExitOk;
     for (const json& holder : left) {
-      if (holder.contains("kept_until_ns") && member(holder, "session_id") == 0) {
-        return report.fail(kExitRefused, "kept",
-                           lock.name() +
-                               " is a kept lock, whose holder cannot be told: wait for its end, or "
-                               "use `driftlock force-release`");
-      }
       const json place{holder["node"], holder["session_id"]};
       if (ordered_at[holder["token"]] == place) continue;
       json order = question;
@@ -61,6 +56,12 @@ int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
                     {"grace_ms", settings.grace_ns / kMillisecond}});
       const AdminAnswer begun = ask_admin(settings, order);
       if (begun.ok()) ordered_at[holder["token"]] = place;
+      if (begun.reason() == "not_held" && holder.contains("kept_until_ns")) {
+        return report.fail(kExitRefused, "kept",
+                           lock.name() +
+                               " is a kept lock, whose holder cannot be told: wait for its end, or "
+                               "use `driftlock force-release`");
+      }
       if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
         return begun.fail(report);
     }

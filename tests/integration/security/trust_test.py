@@ -66,6 +66,7 @@ def case_snapshot_is_noticed_by_a_client(service):
     node = service.start()
     node.wait_for("old copy")
     until("it ends", lambda: not node.running())
+    holder.stop()
     service.start()
     assert service.client().lock("data", wait=30).token > token
 
