@@ -5,6 +5,7 @@
 searches = {
   'all_faults': [50, 1000, '--faults all'],
   'predict': [50, 1000, '--faults all --predict act --advances'],
+  'copies': [100, 2000, '--copies --faults all'],
   'run': [2000, 50000, '--run'],
   'run_often': [1000, 20000, '--run --often 4'],
   'no_faults': [10, 50, '--faults none'],
@@ -58,6 +59,8 @@ foreach language, seeds : {'python': ['2', '10'], 'go': ['4', '30']}
   foreach suite, size : sizes
     test('_'.join(suite, language, 'resume'), find_program('python3'),
       args: cores + ['--nodes', '3', '--seeds', seeds[size], '--faults', 'all', '--resume'], suite: suite, timeout: 900)
+    test('_'.join(suite, language, 'copies'), find_program('python3'),
+      args: cores + ['--copies', '--seeds', ['20', '1000'][size], '--faults', 'all'], suite: suite, timeout: 900)
   endforeach
   test('sim_@0@_mutations'.format(language), find_program('python3'), args: cores + ['--mutations'],
     suite: 'mutations', timeout: 900)

@@ -21,7 +21,8 @@ def claim_of(text):
 class Program:
     def __init__(self, key, *numbers):
         client_id, seed, slots, term_ns, delay_ms, early, drift_ppm, resume_ns, *servers = map(int, numbers)
-        own, draw = ClientKey(client_id, bytes.fromhex(key)), random.Random(seed).randbytes
+        self.kernel = random.Random(seed)
+        own, draw = ClientKey(client_id, bytes.fromhex(key)), self.kernel.randbytes
         self.core = Core(Context(Settings(term_ns, delay_ms, bool(early), b"", slots, drift_ppm / 1e6, 0, resume_ns),
                                  [wire.endpoint_of(each) for each in servers], lambda: own, draw, draw(8)))
         self.operations, self.holds, self.lines = {}, {}, []
@@ -65,6 +66,8 @@ class Program:
             core.receive(bytes.fromhex("".join(words)))
         elif verb == "cancel" and int(words[0]) in self.operations:
             core.cancel(self.operations[int(words[0])])
+        elif verb == "reseed":
+            self.kernel.seed(int(words[0]))
         elif verb == "close":
             core.close()
         wake_ns, lines, self.lines = core.step(), self.lines, []

@@ -44,6 +44,7 @@ func bit(is bool) int { return indexOf([]bool{false, true}, is) }
 
 type program struct {
 	core       *core
+	kernel     *rand.Rand
 	operations map[int64]*operation
 	holds      map[uint64]*hold // by handle
 }
@@ -61,7 +62,7 @@ func newProgram(secret string, n []int64) *program {
 	for _, word := range n[8:] {
 		env.servers = append(env.servers, ownerAddress(uint64(word), make([]byte, 16), netip.Addr{}))
 	}
-	return &program{newCore(env), map[int64]*operation{}, map[uint64]*hold{}}
+	return &program{newCore(env), random, map[int64]*operation{}, map[uint64]*hold{}}
 }
 
 func (p *program) submit(n []int64, claims []string) {
@@ -116,6 +117,8 @@ func (p *program) turn(nowNs int64, verb string, words []string) {
 		c.receive(must(hex.DecodeString(strings.Join(words, ""))))
 	case "cancel":
 		c.cancel(p.operations[numbers(words)[0]])
+	case "reseed":
+		p.kernel.Seed(numbers(words)[0])
 	case "close":
 		c.close()
 	}

@@ -75,7 +75,8 @@ void SimClient::start() {
     core_ = std::make_unique<LibraryCore>(options, seed, plan_.servers, plan_.index % 3 == 2);
   } else {
     core_ = std::make_unique<PipedCore>(events_, plan_.core, plan_.session,
-                                        static_cast<std::uint32_t>(random_.next()), plan_.servers);
+                                        static_cast<std::uint32_t>(random_.next()), plan_.servers,
+                                        plan_.index);
   }
   tasks_.assign(plan_.tasks, Task{});
   wake_ns_ = kNever;

@@ -15,6 +15,9 @@ class ClientCore {
   virtual void close(Time now) = 0;
   virtual client::OperationId submit(const client::Operation& operation, Time now,
                                      client::Sending sending) = 0;
+  // From now on the kernel gives other random numbers. The library's core asks its options for
+  // them.
+  virtual void reseed(std::uint32_t /*seed*/, Time /*now*/) {}
   virtual void cancel(client::OperationId id, Time now) = 0;
   // True if the core took the datagram for genuine.
   virtual bool receive(const Endpoint& from, std::span<const std::uint8_t> datagram, Time now) = 0;

@@ -89,6 +89,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (!options.has_safeguards) line += " --no-safeguards";
   if (options.reboots) line += " --wrong-reboots";
   if (options.loses_state) line += " --lose-state";
+  if (options.copies) line += " --copies";
   if (options.runs_job) line += " --run";
   if (options.resumes) line += " --resume";
   if (options.keeps_locks) line += " --kept-locks";
@@ -298,6 +299,7 @@ int main(int argc, char** argv) {
                "nodes of a cluster reboot, and one comes back with a wrong time of day");
   app.add_flag("--lose-state", options.loses_state,
                "all disks and etcd are emptied or rolled back together, a few times");
+  app.add_flag("--copies", options.copies, "a client is copied, as by a snapshot of its machine");
   app.add_flag("--run", options.runs_job,
                "the decisions of `driftlock run`, against a model of a job");
   app.add_flag("--resume", options.resumes, "three programs in four may resume their locks");

@@ -8,6 +8,8 @@ sim_sources = files(
   'cluster_member.cpp',
   'cluster_ownership.cpp',
   'cluster_store.cpp',
+  'copies/copied_program.cpp',
+  'copies/copy_world.cpp',
   'faults.cpp',
   'kept/client_kept.cpp',
   'kept/kept_oracle.cpp',

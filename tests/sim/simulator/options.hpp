@@ -101,6 +101,7 @@ struct SimOptions {
   std::uint32_t nodes = 1;    // more than one: a cluster
   Nanoseconds duration_ns = 20 * kSecond;
   bool trace = false;
+  bool copies = false;    // see copies/copy_world.hpp
   bool runs_job = false;  // instead of nodes and clients: see run/run_world.hpp
   // Default settings, one incident that a cluster survives, and the check of availability.
   bool survive = false;

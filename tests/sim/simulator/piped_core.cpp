@@ -147,7 +147,7 @@ void PipedCore::ask(Time now, const std::string& request) {
   wake_ns_ = kNever;
   if (events_.broken()) return;
   if (!process) process.emplace(command_);
-  process->write(std::to_string(options_.client_id) + ' ' + std::to_string(now.local_ns) + ' ' +
+  process->write(std::to_string(process_) + ' ' + std::to_string(now.local_ns) + ' ' +
                  std::to_string(now.tai_ns) + ' ' + request + '\n');
   while (const char* line = process->read()) {
     std::istringstream words(line);

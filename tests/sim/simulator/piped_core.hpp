@@ -7,7 +7,7 @@
 //   open KEY ID SEED SLOTS TERM_NS LOCK_DELAY_MS EARLY_GRANTS DRIFT_PPM RESUME_NS ENDPOINT...
 //   submit NUMBER OP WAIT_NS PATIENCE_NS HANDLE KEY,NAMESPACE,MODE,PERMITS,PERMITS_MAX...
 //   store NUMBER OP PATIENCE_NS TOKEN ARGUMENT KEY,NAMESPACE,0,0,0 [TEXT]
-//   cancel NUMBER | receive BYTES | step | close
+//   cancel NUMBER | receive BYTES | step | close | reseed SEED
 //
 // The answer has any number of the first four lines, and ends with the fifth.
 //
@@ -31,8 +31,9 @@ namespace driftlock::sim {
 class PipedCore final : public ClientCore {
  public:
   PipedCore(Events& events, std::string command, const client::SessionOptions& options,
-            std::uint32_t seed, std::vector<Endpoint> servers)
-      : options_(options),
+            std::uint32_t seed, std::vector<Endpoint> servers, std::uint32_t process)
+      : process_(process),
+        options_(options),
         events_(events),
         command_(std::move(command)),
         seed_(seed),
@@ -42,6 +43,7 @@ class PipedCore final : public ClientCore {
   void close(Time now) override { ask(now, "close"); }
   client::OperationId submit(const client::Operation& operation, Time now,
                              client::Sending sending) override;
+  void reseed(std::uint32_t seed, Time now) override { ask(now, "reseed " + std::to_string(seed)); }
   void cancel(client::OperationId id, Time now) override {
     ask(now, "cancel " + std::to_string(id));
   }
@@ -66,6 +68,7 @@ class PipedCore final : public ClientCore {
   [[nodiscard]] std::shared_ptr<client::LeaseView> new_lease() const;
   void take_hold(std::istream& words);
 
+  std::uint32_t process_;  // CLIENT in a request
   client::SessionOptions options_;
   Events& events_;
   std::string command_;

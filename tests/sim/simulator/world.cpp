@@ -2,6 +2,7 @@
 #include "tests/sim/simulator/world.hpp"
 
 #include "tests/sim/history/linearizability.hpp"
+#include "tests/sim/simulator/copies/copy_world.hpp"
 #include "tests/sim/simulator/invariants.hpp"
 #include "tests/sim/simulator/run/run_world.hpp"
 
@@ -408,6 +409,7 @@ Verdict World::run() {
 Verdict run_seed(const SimOptions& options) {
   if (options.runs_job) return run_job_seed(options);
   check_invariants_of(options.seed);
+  if (options.copies) return run_copy_seed(options);
   Verdict verdict = World(options).run();
   if (!options.compare || !options.has_safeguards || verdict.check != "availability")
     return verdict;
