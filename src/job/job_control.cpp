@@ -20,13 +20,13 @@ constexpr Duration kSameRequest{kSecond};
 JobControl::JobControl(const Terms& terms, Duration hold_left, JobHost& host)
     : terms_(terms), host_(host), hold_ends_(host.now() + hold_left), lease_ends_(host.now()) {}
 
-bool JobControl::advance(Event event) {
-  const Phase before = std::exchange(phase_, after(phase_, event));
+bool JobControl::advance(JobEvent event) {
+  const JobPhase before = std::exchange(phase_, after(phase_, event));
   return phase_ != before;
 }
 
 void JobControl::stop() {
-  if (!advance(Event::kMustStop)) return;
+  if (!advance(JobEvent::kMustStop)) return;
   kill_at_ = std::min(kill_at_, host_.now() + terms_.grace);
   host_.terminate(terminated_at_ != UpInstant::long_ago());
 }
@@ -67,7 +67,7 @@ void JobControl::heed(const Signal& signal) {
   // If the command dies of SIGHUP, the job is ended all the same.
   const bool may_reload = signal.meaning == Meaning::kHangUp;
   is_asked_to_end_ = is_asked_to_end_ || !may_reload || command_ != Command::kRuns;
-  if (phase_ == Phase::kLingering && outcome_.interrupted_by == 0)
+  if (phase_ == JobPhase::kLingering && outcome_.interrupted_by == 0)
     outcome_.interrupted_by = signal.number;
   if (unsent_.bytes != 0) stop();
   // A frozen job cannot handle the signal.
@@ -95,7 +95,7 @@ Deadlines JobControl::deadlines() const {
 Duration JobControl::step() {
   host_.move(deadlines());
   check_end();
-  if (phase_ == Phase::kOver) return {};
+  if (phase_ == JobPhase::kOver) return {};
   check_requests();
   check_front();
   check_hold();
@@ -105,14 +105,14 @@ Duration JobControl::step() {
 }
 
 void JobControl::check_end() {
-  outcome_.is_abandoned = host_.lease().left == Duration::zero() && advance(Event::kLeaseIsGone);
+  outcome_.is_abandoned = host_.lease().left == Duration::zero() && advance(JobEvent::kLeaseIsGone);
   if (outcome_.is_abandoned || command_ == Command::kRuns) return;
   const bool is_made_to_end = is_asked_to_end_ || is_ending() || command_ == Command::kSignalled;
   if (!host_.has_processes() || (terms_.children == Children::kLeave && !is_made_to_end)) {
-    if (!is_sending()) advance(Event::kIsGone);
+    if (!is_sending()) advance(JobEvent::kIsGone);
   } else if (is_made_to_end || terms_.children == Children::kStop) {
     stop();
-  } else if (advance(Event::kLeavesChildren)) {
+  } else if (advance(JobEvent::kLeavesChildren)) {
     host_.tell(Notice::kWaitsForChildren);
   }
 }
@@ -175,9 +175,9 @@ void JobControl::check_kill() {
   const UpInstant now = host_.now();
   if (is_ending() && host_.lease().left <= terms_.kill_ahead()) kill_at_ = std::min(kill_at_, now);
   if (now < kill_at_) return;
-  advance(Event::kMustDie);
+  advance(JobEvent::kMustDie);
   host_.kill();
-  if (now - kill_at_ >= kKillPatience && advance(Event::kSurvivesKill))
+  if (now - kill_at_ >= kKillPatience && advance(JobEvent::kSurvivesKill))
     host_.tell(Notice::kSurvivesKill);
 }
 
@@ -233,7 +233,7 @@ bool JobControl::cannot_freeze() {
 
 Duration JobControl::next_step() const {
   const UpInstant now = host_.now();
-  if (now >= kill_at_) return phase_ == Phase::kUnkillable ? terms_.kill_ahead() : kKillAgain;
+  if (now >= kill_at_) return phase_ == JobPhase::kUnkillable ? terms_.kill_ahead() : kKillAgain;
   if (suspension_.is_unconfirmed) return kKillAgain;
   if (suspension_.since != UpInstant::never()) return kFrozenCheck;
   const Duration ahead = std::max(is_lost() ? Duration() : terms_.notice(), freeze_ahead());

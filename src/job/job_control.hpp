@@ -52,7 +52,7 @@ enum class Cause : std::uint8_t {
 };
 
 enum class Notice : std::uint8_t {
-  kLost,  // see Outcome::lost
+  kLost,  // see JobOutcome::lost
   kWaitsForChildren,
   kStepsDown,
   kSuspended,
@@ -62,7 +62,7 @@ enum class Notice : std::uint8_t {
   kDropsUnsent,
 };
 
-struct Outcome {
+struct JobOutcome {
   Cause lost = Cause::kNone;
   bool was_orphaned = false;  // the front has died
   bool stepped_down = false;
@@ -115,8 +115,8 @@ class JobControl {
   // Returns the time until the next step is due.
   [[nodiscard]] Duration step();
   [[nodiscard]] Deadlines deadlines() const;
-  [[nodiscard]] Phase phase() const { return phase_; }
-  [[nodiscard]] const Outcome& outcome() const { return outcome_; }
+  [[nodiscard]] JobPhase phase() const { return phase_; }
+  [[nodiscard]] const JobOutcome& outcome() const { return outcome_; }
 
  private:
   enum class Command : std::uint8_t { kRuns, kExited, kSignalled };
@@ -131,9 +131,9 @@ class JobControl {
   };
 
   // False if the phase stays.
-  bool advance(Event event);
+  bool advance(JobEvent event);
   [[nodiscard]] bool is_lost() const { return outcome_.lost != Cause::kNone; }
-  [[nodiscard]] bool is_ending() const { return phase_ >= Phase::kStopping; }
+  [[nodiscard]] bool is_ending() const { return phase_ >= JobPhase::kStopping; }
   void stop();
   void lose(Cause cause);
   void lose_at_once(Cause cause);
@@ -156,9 +156,9 @@ class JobControl {
 
   const Terms terms_;
   JobHost& host_;
-  Phase phase_ = Phase::kRunning;
+  JobPhase phase_ = JobPhase::kRunning;
   Command command_ = Command::kRuns;
-  Outcome outcome_;
+  JobOutcome outcome_;
   bool is_asked_to_end_ = false;  // by a signal
   bool is_stopped_by_user_ = false;
   UpInstant terminated_at_ = UpInstant::long_ago();  // when a SIGTERM was last passed on

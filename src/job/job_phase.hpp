@@ -10,7 +10,7 @@
 
 namespace driftlock::job {
 
-enum class Phase : std::uint8_t {
+enum class JobPhase : std::uint8_t {
   kRunning,     // the command runs
   kLingering,   // the command has ended, and the lock stays held for its children
   kStopping,    // all processes have got SIGTERM, and the grace runs
@@ -19,7 +19,7 @@ enum class Phase : std::uint8_t {
   kOver,        // the lock may go to another client
 };
 
-enum class Event : std::uint8_t {
+enum class JobEvent : std::uint8_t {
   kLeavesChildren,  // the command has ended by itself, and its children may go on
   kMustStop,
   kMustDie,  // the grace or the lease is over
@@ -29,30 +29,30 @@ enum class Event : std::uint8_t {
 };
 
 struct Transition {
-  Phase from;
-  Event event;
-  Phase to;
+  JobPhase from;
+  JobEvent event;
+  JobPhase to;
 };
 
 inline constexpr std::array kTransitions{
-    Transition{Phase::kRunning, Event::kLeavesChildren, Phase::kLingering},
-    Transition{Phase::kRunning, Event::kMustStop, Phase::kStopping},
-    Transition{Phase::kRunning, Event::kMustDie, Phase::kKilling},
-    Transition{Phase::kRunning, Event::kIsGone, Phase::kOver},
-    Transition{Phase::kLingering, Event::kMustStop, Phase::kStopping},
-    Transition{Phase::kLingering, Event::kMustDie, Phase::kKilling},
-    Transition{Phase::kLingering, Event::kIsGone, Phase::kOver},
-    Transition{Phase::kStopping, Event::kMustDie, Phase::kKilling},
-    Transition{Phase::kStopping, Event::kIsGone, Phase::kOver},
-    Transition{Phase::kKilling, Event::kSurvivesKill, Phase::kUnkillable},
-    Transition{Phase::kKilling, Event::kIsGone, Phase::kOver},
-    Transition{Phase::kUnkillable, Event::kIsGone, Phase::kOver},
-    Transition{Phase::kUnkillable, Event::kLeaseIsGone, Phase::kOver},
+    Transition{JobPhase::kRunning, JobEvent::kLeavesChildren, JobPhase::kLingering},
+    Transition{JobPhase::kRunning, JobEvent::kMustStop, JobPhase::kStopping},
+    Transition{JobPhase::kRunning, JobEvent::kMustDie, JobPhase::kKilling},
+    Transition{JobPhase::kRunning, JobEvent::kIsGone, JobPhase::kOver},
+    Transition{JobPhase::kLingering, JobEvent::kMustStop, JobPhase::kStopping},
+    Transition{JobPhase::kLingering, JobEvent::kMustDie, JobPhase::kKilling},
+    Transition{JobPhase::kLingering, JobEvent::kIsGone, JobPhase::kOver},
+    Transition{JobPhase::kStopping, JobEvent::kMustDie, JobPhase::kKilling},
+    Transition{JobPhase::kStopping, JobEvent::kIsGone, JobPhase::kOver},
+    Transition{JobPhase::kKilling, JobEvent::kSurvivesKill, JobPhase::kUnkillable},
+    Transition{JobPhase::kKilling, JobEvent::kIsGone, JobPhase::kOver},
+    Transition{JobPhase::kUnkillable, JobEvent::kIsGone, JobPhase::kOver},
+    Transition{JobPhase::kUnkillable, JobEvent::kLeaseIsGone, JobPhase::kOver},
 };
 static_assert(std::ranges::all_of(kTransitions, [](Transition row) { return row.from < row.to; }));
 
 // An event without a row leaves the phase as it is.
-[[nodiscard]] constexpr Phase after(Phase phase, Event event) {
+[[nodiscard]] constexpr JobPhase after(JobPhase phase, JobEvent event) {
   for (const Transition& row : kTransitions) {
     if (row.from == phase && row.event == event) return row.to;
   }

@@ -154,7 +154,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   }
   const int status = supervisor.watch(child, signals, *front.extensions);
   client.end_work(work);
-  const job::Outcome& outcome = supervisor.outcome();
+  const job::JobOutcome& outcome = supervisor.outcome();
   if (is_failure(status) && !outcome.stepped_down && outcome.lost != job::Cause::kTakenBack)
     agent.report_failure();
   const bool is_lost =

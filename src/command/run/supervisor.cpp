@@ -86,7 +86,7 @@ int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {
     reap();
     if (extensions.take()) control_.extend_hold();
     const Duration wait = control_.step();
-    if (control_.phase() == job::Phase::kOver) break;
+    if (control_.phase() == job::JobPhase::kOver) break;
     const UpInstant due = now() + wait;
     const auto arrived = signals.wait(wait.count(), extensions.descriptor());
     control_.note_delay(now() - due);

@@ -30,7 +30,7 @@ class Supervisor final : private job::JobHost {
   [[nodiscard]] job::Deadlines deadlines() const { return control_.deadlines(); }
   // Until the job is over. Returns the wait status of `child`, the command.
   int watch(pid_t child, Signals& signals, Extensions& extensions);
-  [[nodiscard]] const job::Outcome& outcome() const { return control_.outcome(); }
+  [[nodiscard]] const job::JobOutcome& outcome() const { return control_.outcome(); }
 
  private:
   [[nodiscard]] UpInstant now() const override { return {local_now_ns()}; }

@@ -111,6 +111,11 @@ CLUSTER_MUTATIONS = [
     ("no-floor-by-the-clock", "a cluster that has lost its state goes on from what is stored", [
         ("src/cluster/member/admission.cpp", "if (joining_.may_be_outdated(has_map) &&",
          "if (!MUTANT && joining_.may_be_outdated(has_map) &&")]),
+    ("late-errors-believed", "errors about a former session end the new one", [
+        ("src/client/session/session_core.cpp", "  session_.sent.forget_all();",
+         "  if (!MUTANT) session_.sent.forget_all();"),
+        ("src/client/session/session_core.cpp", "  if (holds_by_lease() && header.epoch == session_.epoch)",
+         "  if (!MUTANT && holds_by_lease() && header.epoch == session_.epoch)")]),
     ("tokens-without-lanes", "every move costs the range of an epoch, even ahead of the clock", [
         ("src/cluster/member/token_floor.cpp", "uses_ranges = ranges_are_past ||", "uses_ranges = MUTANT || ranges_are_past ||")]),
     ("lanes-of-all-slots", "an owner uses the lanes of other owners", [
@@ -228,6 +233,7 @@ CLUSTER_MUTATIONS = [
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
     "no-floor-by-the-clock": "--nodes 3 --faults none --lose-state",
+    "late-errors-believed": "--nodes 3 --survive",
     "tokens-without-lanes": "--nodes 3 --faults move --lose-state",
     "resumed-by-a-ticket": "--nodes 3 --resume --faults partition,node-crash --often 5",
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",

@@ -102,6 +102,9 @@ MUTATIONS = [
         ("src/lock/failover/roster_copy.cpp", "  set_tag(0);", "  if (!MUTANT) set_tag(0);")]),
     ("fallback-unrecorded", "a node without its disk extends leases that no next incarnation can know of", [
         (SINGLE, "if (host_.record_fallback(", "if (MUTANT || host_.record_fallback(")]),
+    ("timed-out-release-forgotten", "a lock is reclaimed after its release has timed out", [
+        ("src/client/session/lock_moves.cpp", "    if (wire::token_of(flight.record) != token) return;",
+         "    if ((MUTANT && flight.asker == Asker::kNobody) || wire::token_of(flight.record) != token) return;")]),
     ("waiters-forgotten", "a release does not hand the lock on", [
         ("src/lock/holds.cpp", "    ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});",
          "    if (!MUTANT) ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});")]),

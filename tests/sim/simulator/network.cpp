@@ -113,6 +113,11 @@ void Network::send(Packet packet) {
   if (strikes(link, FaultKind::kReplay)) {
     deliver(packet, random_.spread(10 * kMillisecond, 10 * kSecond));
   }
+  // An error is not signed, and a restart causes many. A copy arrives after the next session began.
+  if (delays_errors_ && packet.bytes.size() == wire::kErrorBytes && random_.chance(0.5)) {
+    count(FaultKind::kReplay);
+    deliver(packet, random_.spread(5 * kMillisecond, kSecond));
+  }
   if (strikes(link, FaultKind::kCorruption)) tamper(packet);
   const Nanoseconds delay_ns = delay(link, packet.to_node);
   deliver(std::move(packet), delay_ns);

@@ -47,6 +47,7 @@ class Network {
     to_client_ = std::move(to_client);
   }
   void send(Packet packet);
+  void delay_errors() { delays_errors_ = true; }
   // A fault of a network kind comes into force, or ends.
   void begin(const Fault& fault);
   void end(const Fault& fault);
@@ -73,6 +74,7 @@ class Network {
   std::vector<Link> links_;  // of each client to each node
   Nanoseconds base_delay_ns_;
   std::size_t sent_ = 0;
+  bool delays_errors_ = false;
   Deliver to_node_;
   Deliver to_client_;
 };

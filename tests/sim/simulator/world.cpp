@@ -98,6 +98,8 @@ World::World(const SimOptions& options)
                            ? std::vector<KeyPlan>(std::size_t{kSteadyClients} * kSteadyTasks)
                            : choose_keys(random_, count_keys(random_, options))),
       faults_(plan_faults(options, client_count_)) {
+  if (options.survive || options.faults[static_cast<std::size_t>(FaultKind::kReplay)])
+    network_.delay_errors();
   make_nodes();
   make_cluster();
   make_clients();

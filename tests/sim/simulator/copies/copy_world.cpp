@@ -61,6 +61,7 @@ CopyWorld::CopyWorld(const SimOptions& options)
       network_(events_, Random(options.seed, 4), kStranger + 1, 1, totals_) {
   network_.connect([this](Packet packet) { node_.arrive(std::move(packet)); },
                    [this](const Packet& packet) { deliver(packet); });
+  network_.delay_errors();
   single_.start();
   add_programs();
   for (const Fault& fault : plan_faults(options, kStranger + 1)) plan_fault(fault);

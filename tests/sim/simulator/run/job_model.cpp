@@ -35,7 +35,8 @@ job::Freeze JobModel::check_freeze() const {
 
 void JobModel::tick(UpInstant now) {
   now_ = now;
-  if (is_stopped_ && is_frozen()) frozen_at_ = UpInstant::long_ago();  // no system call is under way
+  if (is_stopped_ && is_frozen())
+    frozen_at_ = UpInstant::long_ago();  // no system call is under way
   for (Process& process : processes_) {
     if (!process.is_alive) continue;
     const bool is_killed = now >= process.killed_at + process.dies_in;

@@ -277,7 +277,7 @@ void RunWorld::check() {
 }
 
 void RunWorld::check_end() {
-  if (control_.phase() != job::Phase::kOver)
+  if (control_.phase() != job::JobPhase::kOver)
     return events_.violate("progress", "the job is not over, although all its processes are");
   const bool is_left = terms_.children == job::Children::kLeave && !job_.is_command_alive() &&
                        terminated_at_ == UpInstant::never() && !is_killed_;
@@ -287,7 +287,7 @@ void RunWorld::check_end() {
 
 Verdict RunWorld::run() {
   const UpInstant end = UpInstant{0} + duration_ * 8;
-  while (control_.phase() != job::Phase::kOver && now() < end && !events_.broken()) {
+  while (control_.phase() != job::JobPhase::kOver && now() < end && !events_.broken()) {
     events_.run_until((now() + kTick).ns);
     job_.tick(now());
     follow_lease();
