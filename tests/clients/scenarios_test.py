@@ -15,6 +15,8 @@ from service import run_cases
 from workers import CLIENTS, OTHER_SYSTEMS, Journal, Worker, program
 
 LONG = 600_000  # milliseconds: longer than the test waits for anything
+RESTART_TERM = 15_000
+ERROR_BYTES = 48  # an error is a header alone
 
 
 class Path(contextlib.ExitStack):
@@ -23,6 +25,7 @@ class Path(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
         self.is_cut, self._is_open, self.asked_at = False, True, 0
+        self.errors = []
         self._selector = self.enter_context(selectors.DefaultSelector())
         self._front, self._backs = self._socket(None), {}
         self.address = f"127.0.0.1:{self._front.getsockname()[1]}"
@@ -42,12 +45,18 @@ class Path(contextlib.ExitStack):
                 if self.is_cut:
                     continue
                 if key.data:
+                    if len(data) == ERROR_BYTES:
+                        self.errors.append((data, key.data))
                     self._front.sendto(data, key.data)
                     continue
                 if sender not in self._backs:
                     self._backs[sender] = self._socket(sender)
                 self.asked_at = time.monotonic()
                 self._backs[sender].sendto(data, ("127.0.0.1", 4780))
+
+    def repeat_errors(self):
+        for error, client in 3 * self.errors:
+            self._front.sendto(error, client)
 
     def __exit__(self, *error):
         self.is_cut, self._is_open = True, False
@@ -59,9 +68,9 @@ class Path(contextlib.ExitStack):
 class Cell:
     """One scenario for one client, with a lock and a path of its own."""
 
-    def __init__(self, service, journal, rival, worker, lock, path):
+    def __init__(self, service, journal, rival, worker, lock, path, restart):
         self.service, self.journal, self.rival, self.worker, self.path = service, journal, rival, worker, path
-        self.lock, self.who = lock, f"{lock}/worker"
+        self.lock, self.who, self.restart = lock, f"{lock}/worker", restart
 
     def use_own_process(self, *before):
         self.worker = Worker(self.service, self.journal, self.worker.client, before)
@@ -79,6 +88,17 @@ class Cell:
 
     def expect(self, word, count=1):
         self.journal.expect(self.who, word, count)
+
+    def outlast_restart(self):
+        """All cells of the round wait for one restart of the node. Its errors then arrive again for a whole term."""
+        token = self.rival.query(self.lock).token
+        self.restart.wait(120)
+        until("the node sends an error", lambda: self.path.errors)
+        for _ in range(RESTART_TERM // 500):
+            time.sleep(0.5)
+            self.path.repeat_errors()
+        assert self.rival.query(self.lock).token == token, "it has lost its lock"
+        assert not self.journal.count(self.who, "told"), "it was told to stop"
 
     def succeed(self):
         """Another client works as soon as it can."""
@@ -130,6 +150,21 @@ def leader_outlasts_an_outage(cell):
     time.sleep(8)
     cell.path.is_cut = False
     assert not cell.journal.count(cell.who, "told"), "it was told to stop"
+
+
+def leader_ignores_late_errors(cell):
+    cell.open(term=RESTART_TERM)
+    cell.lead(step=0)
+    cell.outlast_restart()
+
+
+def leader_has_no_free_descriptor(cell):
+    cell.use_own_process()
+    cell.open(term=RESTART_TERM)
+    cell.lead(step=0)
+    if cell.worker.client != "go-wine":  # Wine needs descriptors for each new thread
+        cell.worker.fill_descriptors()
+    cell.outlast_restart()
 
 
 def suspend_leader(cell):
@@ -287,21 +322,26 @@ def case_resuming(service):
     play_rounds(service, [(suspended_leader_resumes, suspended_leader_is_replaced, close_ends_a_suspension)])
 
 
+def case_restart(service):
+    play_rounds(service, [(leader_ignores_late_errors, leader_has_no_free_descriptor)])
+
+
 def play_rounds(service, rounds, **settings):
     clients = os.environ.get("CLIENTS", ",".join(CLIENTS)).split(",")
     for client in clients:
         program(client)
     # A predictor that acts would ask for renewals, and so hide a leader that renews too late.
-    service.start(lease__term_max_ms=2 * LONG, predict__mode="shadow", **settings)
+    settings.update(lease__term_max_ms=2 * LONG, predict__mode="shadow")
+    service.start(**settings)
     service.start_agent()
     os.environ.update(DRIFTLOCK_AGENT="none", DRIFTLOCK_LIBRARY=f"{os.environ['WORK']}/../../hw/libdriftlock.so")
     journal, rival = Journal(service), service.client(term=60, patience=60)
     rival.lock("ready", wait=60).release()
     workers = [Worker(service, journal, client) for client in clients]
 
-    def play(scenario, worker):
+    def play(scenario, worker, restart):
         with Path() as path:
-            cell = Cell(service, journal, rival, worker, f"{scenario.__name__}.{worker.client}", path)
+            cell = Cell(service, journal, rival, worker, f"{scenario.__name__}.{worker.client}", path, restart)
             try:
                 scenario(cell)
             finally:
@@ -312,8 +352,10 @@ def play_rounds(service, rounds, **settings):
     for scenarios in rounds:
         if wait_covers_a_full_table in scenarios:
             rival.lock("filler", hold_min=7).release()
-        with concurrent.futures.ThreadPoolExecutor(len(scenarios) * len(workers)) as pool:
-            rows = {each.__name__: [pool.submit(play, each, worker) for worker in workers] for each in scenarios}
+        restart = threading.Barrier(len(scenarios) * len(workers), lambda: service.restart(**settings))
+        with concurrent.futures.ThreadPoolExecutor(restart.parties) as pool:
+            rows = {each.__name__: [pool.submit(play, each, worker, restart) for worker in workers]
+                    for each in scenarios}
         for name, row in rows.items():
             errors = {client: cell.exception() for client, cell in zip(clients, row, strict=True)}
             print(f"{name:32}", *(("FAILED" if errors[each] else "ok").ljust(max(len(each), 6)) for each in clients))

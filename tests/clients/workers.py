@@ -10,9 +10,11 @@ A program reads commands from its input. ID names one of its clients, and times 
     close ID                                `closed`
 
 It answers with lines `ID WORD`. All programs append them to one file, so their order needs no clock."""
+import contextlib
 import functools
 import os
 import pathlib
+import resource
 import subprocess
 import sys
 
@@ -106,6 +108,18 @@ class Worker:
 
     def say(self, *words):
         self._process.stdin.write(" ".join(map(str, words)).encode() + b"\n")
+
+    def fill_descriptors(self):
+        """The program and the `driftlock` commands that it has started can open no further descriptor."""
+        processes = [self._process.pid]
+        for pid in processes:
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a job's child may have ended
+                for children in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+                    processes += map(int, children.read_text().split())
+                used = set(map(int, os.listdir(f"/proc/{pid}/fd")))
+                if pid == self._process.pid or os.path.basename(os.readlink(f"/proc/{pid}/exe")) == "driftlock":
+                    limit = min(set(range(len(used) + 1)) - used)
+                    resource.prlimit(pid, resource.RLIMIT_NOFILE, (limit, limit))
 
     def kill(self):
         self._process.kill()

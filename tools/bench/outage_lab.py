@@ -36,13 +36,14 @@ class Write(NamedTuple):
 class Election:
     """One candidate on each host, and the resource that records every write of their jobs."""
 
-    def __init__(self, lab: "Lab", name: str, *options: str, term_ms: int = 100) -> None:
+    def __init__(self, lab: "Lab", name: str, *options: str, term_ms: int = 100,
+                 job: tuple[Any, ...] = ("bash", "-c", JOB)) -> None:
         self.name, self._path, self._writes = name, lab.service.folder / f"{name}.writes", list[Write]()
         self._path.touch()
         self._file = lab.service.enter_context(self._path.open())
         self.candidates = {host: lab.talk(host, [
             sys.argv[2], "--server", ",".join(map(address, NODES)), "--key-file", lab.service.folder / "client",
-            *options, "lead", name, f"--term={term_ms}ms", "--resume-within=30s", "--", "bash", "-c", JOB, host,
+            *options, "lead", name, f"--term={term_ms}ms", "--resume-within=30s", "--", *job, host,
             self._path]) for host in HOSTS}
         self.next_write()
 
@@ -63,6 +64,11 @@ class Election:
         """Any overlap of two jobs shows as one."""
         writes = self.writes()
         return sum(later.token < earlier.token for earlier, later in zip(writes, writes[1:]))
+
+    def block_bytes(self, host: int) -> int:
+        """The size of the file of outage_job.py's large blocks, or 0."""
+        path = self._path.with_name(f"{self._path.name}.{host}")
+        return path.stat().st_size if path.exists() else 0
 
     def stop(self) -> None:
         for each in self.candidates.values():

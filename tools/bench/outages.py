@@ -2,8 +2,9 @@
 """`lead --term 100ms --resume-within 30s` with a candidate waiting: how soon a dead host is replaced, which outages a
 healthy one outlasts, and how short a term may be. It fails if a resource sees a falling token.
 
-usage: [ROUNDS=20] [LENGTH_S=600] [LOAD=COMMAND] outages.py DRIFTLOCKD DRIFTLOCK [cuts|outages|calm|loaded|clocks]...
+usage: [ROUNDS=20] [LENGTH_S=600] [LOAD=COMMAND] outages.py DRIFTLOCKD DRIFTLOCK CASE...
 
+The cases are cuts, heavy, outages, calm, loaded and clocks.
 LOAD is the shell command that runs beside `loaded` and `clocks`: by default a compiler for each processor.
 """
 
@@ -76,6 +77,30 @@ def case_cuts(service: Any) -> None:
     print(table(["the successor has the lock", "cuts", "median, ms", "worst"],
                 [[name, str(len(times)), *spread(times)] for name, times in found.items()]))
     check_resource(election)
+
+
+def case_heavy(service: Any) -> None:
+    """Jobs that are slow to freeze must stand still when their successor has the lock."""
+    lab = Lab(service)
+    for kind in ("blocks", "threads"):
+        election = Election(lab, kind, "--json", job=(sys.executable, TOP / "tools/bench/outage_job.py", kind))
+        grown = 0
+        for _ in range(5 * ROUNDS):
+            time.sleep(random.uniform(0.5, 0.7))  # until the job has all its threads
+            lab.await_candidate(election)
+            leader = election.next_write().host
+            heir = election.candidates[sum(HOSTS) - leader]
+            heir.forget()
+            set_links(LINK_DOWN, leader)
+            heir.wait_for('"locked"')
+            size = election.block_bytes(leader)
+            time.sleep(0.1)
+            grown += election.block_bytes(leader) > size
+            set_links(LINK_UP, leader)
+        election.stop()
+        print(f"{kind}: {5 * ROUNDS} cuts, {grown} with a large write after the hand-over", flush=True)
+        check_resource(election)
+        assert not grown
 
 
 def kill_owner(lab: Lab, election: Election) -> None:
