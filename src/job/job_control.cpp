@@ -173,7 +173,10 @@ void JobControl::check_lease() {
 
 void JobControl::check_kill() {
   const UpInstant now = host_.now();
-  if (is_ending() && host_.lease().left <= terms_.kill_ahead()) kill_at_ = std::min(kill_at_, now);
+  if (is_ending() && host_.lease().left <= terms_.kill_ahead() && now < kill_at_) {
+    if (outcome_.lost == Cause::kTakenBack) host_.tell(Notice::kGraceIsCut);
+    kill_at_ = now;
+  }
   if (now < kill_at_) return;
   advance(JobEvent::kMustDie);
   host_.kill();

@@ -60,6 +60,7 @@ enum class Notice : std::uint8_t {
   kResumed,
   kSurvivesKill,
   kDropsUnsent,
+  kGraceIsCut,
 };
 
 struct JobOutcome {

@@ -23,13 +23,9 @@ bool TakeBacks::begin(std::uint32_t lock, std::uint64_t token, Duration grace,
   const std::uint32_t index = ledger_.locks.claim(claim).session;
   const Session& session = ledger_.sessions.at(index);
   if (!session.has_client() || holds_.size() == ledger_.options.take_backs_max) return false;
-  holds_.push_back({token,
-                    session.id,
-                    lock,
-                    index,
-                    Stage::kAsked,
-                    now.latest() + std::max(grace, Duration(session.term_ns())),
-                    {}});
+  const Duration patience =
+      std::max(grace, Duration(session.term_ns())) + Duration(session.lock_delay_ms * kMillisecond);
+  holds_.push_back({token, session.id, lock, index, Stage::kAsked, now.latest() + patience, {}});
   return true;
 }
 

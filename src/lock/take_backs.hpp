@@ -23,8 +23,9 @@ class TakeBacks {
   TakeBacks(Ledger& ledger, Outputs& out, Suspects& suspects, Sessions& sessions,
             std::pmr::memory_resource* memory);
 
-  // The hold with that token is asked for `grace`, or for its term if that is longer. False if no
-  // client has that hold, or the table is full. A repeated order changes nothing.
+  // The hold with that token is asked for `grace`, or for its term if that is longer, and then for
+  // its lock delay. False if no client has that hold, or the table is full. A repeated order
+  // changes nothing.
   [[nodiscard]] bool begin(std::uint32_t lock, std::uint64_t token, Duration grace,
                            const ClockNow& now);
   [[nodiscard]] bool any() const { return !holds_.empty(); }

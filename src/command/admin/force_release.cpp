@@ -155,7 +155,8 @@ void add_force_release_command(CommandSyntax& parent) {
   line.option("--client", own.of_client, "all holds of this client: its key's name or id")
       .translated(not_empty, "");
   line.flag("--yes", own.is_confirmed, "without it, --prefix and --client only list the holds");
-  line.option("--token", own.token, "only from the holder with this token");
+  line.option("--token", own.token, "only from the holder with this token")
+      .translated(check_token_word, "TOKEN");
 }
 
 }  // namespace driftlock::cli

@@ -33,4 +33,10 @@ struct FoundLock {
 [[nodiscard]] FoundLock find_held_lock(const SearchSettings& settings, std::uint64_t token,
                                        const Report& report);
 
+// Returns what is wrong with the argument of --token, or nothing. An empty word, as from an unset
+// variable, would otherwise mean all holders.
+[[nodiscard]] inline std::string check_token_word(const std::string& word) {
+  return word.empty() || word.front() == '-' ? "a token is a positive number" : "";
+}
+
 }  // namespace driftlock::cli

@@ -15,6 +15,9 @@ namespace {
 
 using nlohmann::json;
 
+constexpr Nanoseconds kGraceMaxNs = 86'400 * kSecond;
+constexpr std::chrono::seconds kOutagePatience{10};  // for a node that restarts
+
 struct TakeBackSettings : SearchSettings {
   std::uint64_t token = 0;  // of the holder meant; 0: all
   Nanoseconds grace_ns = 2 * kSecond;
@@ -41,10 +44,17 @@ int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
                 {"scope", "cluster"},
                 {"namespace", lock.namespace_id},
                 {"key", lock.key}};
+  using Clock = std::chrono::steady_clock;
   std::map<std::uint64_t, json> ordered_at;  // by token
+  auto answered_at = Clock::now();
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
     const AdminAnswer answer = ask_admin(settings, question);
-    if (!answer.ok()) return answer.fail(report);
+    if (!answer.ok() && Clock::now() < answered_at + kOutagePatience) continue;
+    if (!answer.ok()) {
+      report.note(lock.name() + " may still be held: repeat the command when the node is back");
+      return answer.fail(report);
+    }
+    answered_at = Clock::now();
     const std::vector<json> left = holders_left(lock, answer.value());
     if (left.empty() && !answer.value().contains("incomplete")) return kExitOk;
     for (const json& holder : left) {
@@ -57,10 +67,12 @@ int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
       const AdminAnswer begun = ask_admin(settings, order);
       if (begun.ok()) ordered_at[holder["token"]] = place;
       if (begun.reason() == "not_held" && holder.contains("kept_until_ns")) {
-        return report.fail(kExitRefused, "kept",
-                           lock.name() +
-                               " is a kept lock, whose holder cannot be told: wait for its end, or "
-                               "use `driftlock force-release`");
+        const char* const why = ordered_at[holder["token"]].is_null()
+                                    ? " is a kept lock, whose holder cannot be told"
+                                    : "'s holder has stopped, but it is a kept lock";
+        return report.fail(
+            kExitRefused, "kept",
+            lock.name() + why + ": wait for its end, or use `driftlock force-release`");
       }
       if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
         return begun.fail(report);
@@ -70,6 +82,8 @@ int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
 
 int take_back_command(const TakeBackSettings& settings, const Report& report) {
   if (settings.key.empty()) return report.fail(kExitUsage, "usage", "give a lock's name");
+  if (settings.grace_ns > kGraceMaxNs)
+    return report.fail(kExitUsage, "usage", "--grace is at most one day");
   const FoundLock found = find_held_lock(settings, settings.token, report);
   if (!found.lock) return found.exit_code;
   const HeldLockName& lock = *found.lock;
@@ -80,9 +94,12 @@ int take_back_command(const TakeBackSettings& settings, const Report& report) {
   }
   if (!report.json()) report.note("taking " + lock.name() + " back from " + lock.holders);
   if (const int code = await_take_back(settings, lock, report); code != kExitOk) return code;
+  json tokens = json::array();
+  for (const std::uint64_t token : lock.tokens) tokens.push_back(std::to_string(token));
   report.result({{"released", lock.tokens.size()},
                  {"namespace", lock.namespace_id},
                  {"key", lock.key},
+                 {"tokens_text", tokens},
                  {"held_by", lock.holders}},
                 "took " + lock.name() + " back");
   return kExitOk;
@@ -95,9 +112,15 @@ void add_take_back_command(CommandSyntax& parent) {
       "take-back", "tell a lock's holders to stop, and pass the lock on after they have");
   auto& own = line.runs_with(take_back_command);
   line.option("key", own.key, "the lock's name, or NAMESPACE:NAME as lists print it");
-  line.duration("--grace", own.grace_ns,
-                "the time for a holder to release by itself; at least its lease term [2s]");
-  line.option("--token", own.token, "only from the holder with this token");
+  line.duration(
+      "--grace", own.grace_ns,
+      "the time for a holder to release by itself; at least its lease term, at most 1d [2s]");
+  line.option("--token", own.token, "only from the holder with this token")
+      .translated(
+          [](const std::string& word) {
+            return word == "0" ? "no holder has the token 0" : check_token_word(word);
+          },
+          "TOKEN");
 }
 
 }  // namespace driftlock::cli

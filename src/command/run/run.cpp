@@ -100,10 +100,13 @@ int run_code(const Taken& taken) {
 }
 
 // Writes that a stopped job has sent may still be on their way. If a signal ends the wait, the
-// lease runs out instead, and the node adds the delay.
+// lease runs out instead, and the node adds the delay. A hold that is taken back stays taken after
+// its loss, until the session closes.
 void wait_out_lock_delay(Client& client, Lock& lock, Nanoseconds delay_ns, Signals& signals) {
   const Nanoseconds end_ns = local_now_ns() + delay_ns;
-  for (Nanoseconds left_ns = delay_ns; left_ns > 0 && lock.standing() != client::Standing::kLost;
+  const bool is_taken_back = lock.view()->is_taken_back();
+  for (Nanoseconds left_ns = delay_ns;
+       left_ns > 0 && (is_taken_back || lock.standing() != client::Standing::kLost);
        left_ns = end_ns - local_now_ns()) {
     const auto signal = signals.wait(left_ns);
     if (!signal || signal->orphaned || !ends_program(signal->number)) continue;

@@ -182,6 +182,10 @@ std::string Supervisor::words_for(job::Notice notice) const {
              "the " +
              std::string(lock_.still_held() ? "kernel; the lock stays held until it ends"
                                             : "kernel");
+    case job::Notice::kGraceIsCut:
+      return key +
+             " is lost before the command's grace is over: killing the command (`driftlock "
+             "take-back --grace` gives it more time)";
     case job::Notice::kDropsUnsent:
       return "--cut-off drops " + std::to_string(unsent_bytes()) +
              " bytes of the command that its peers have not taken";

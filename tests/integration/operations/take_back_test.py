@@ -31,8 +31,29 @@ def case_holder_that_goes_on_loses_only_that_lock(service):
     assert order.wait() == 0, order.output
 
 
+def case_operator_allows_less_than_the_grace(service):
+    service.start()
+    first = service.spawn(service.command_line(1, "run", "job", "--term", "1s", "--resume-within", "1m", "--grace", "1h",
+                                               "--", "sh", "-c", "trap '' TERM; echo runs; sleep 600"))
+    first.wait_for("runs")
+    service.ask(1, "take-back", "job")
+    assert first.wait() == 123 and "before the command's grace is over" in first.output, first.output
+
+
+def case_order_outlasts_a_restart(service):
+    service.start(lease__term_default_ms=3000)
+    taken = service.client().lock("taken")
+    order = service.spawn(service.command_line(1, "take-back", "taken"))
+    until("the holder is told", taken.should_step_down)
+    service.restart(lease__term_default_ms=3000)
+    assert order.wait() == 0 and not taken.still_held(), order.output
+
+
 def case_nothing_to_take(service):
     service.start()
+    for words in (("take-back", "--token", ""), ("take-back", "--token", "0"), ("force-release", "--token", ""),
+                  ("take-back", "--grace", "forever")):
+        assert service.command(1, *words, "free")[0] == 2, words
     code, said = service.command(1, "take-back", "free")
     assert code == 1 and "no holder" in said, said
     service.ask(1, "lock", "kept", "--detach", "--term", "1h")

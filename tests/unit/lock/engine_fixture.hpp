@@ -63,9 +63,11 @@ class EngineFixture : public ::testing::Test {
   wire::OpenReply open_raw(wire::OpenRequest request) {
     return node_->open(1, *keyring_.find(1), request, context());
   }
-  Client open(Nanoseconds term_ns = 5 * kSecond, std::uint8_t flags = 0) {
+  Client open(Nanoseconds term_ns = 5 * kSecond, std::uint8_t flags = 0,
+              std::uint16_t lock_delay_ms = 0) {
     wire::OpenRequest request;
     request.flags = flags;
+    request.lock_delay_ms = lock_delay_ms;
     request.client_nonce[0] = ++nonces_;
     request.slots = 4;
     request.term_ns = term_ns;

@@ -7,8 +7,8 @@ constexpr Nanoseconds kTerm = kSecond;
 
 class EngineTakeBack : public EngineFixture {
  protected:
-  void begin(std::uint8_t flags) {
-    holder_ = open(kTerm, flags);
+  void begin(std::uint8_t flags, std::uint16_t lock_delay_ms = 0) {
+    holder_ = open(kTerm, flags, lock_delay_ms);
     token_ = acquire(holder_, "x").token;
     ASSERT_EQ(acquire(holder_, "y").status, Status::kOk);
     ASSERT_EQ(acquire(rival_, "x", kNever).status, Status::kQueued);
@@ -53,6 +53,13 @@ TEST_F(EngineTakeBack, TheLockPassesOnOneTermAfterItsLossWasAcknowledged) {
   live(kTerm / 2);
   EXPECT_TRUE(has_rival_won());
   EXPECT_NE(std::uint64_t{query(rival_, "y").token}, 0U);
+}
+
+TEST_F(EngineTakeBack, AHolderHasTimeForItsLockDelay) {
+  begin(0, 3000);
+  live(kTerm * 38 / 10);
+  EXPECT_EQ(node_->sessions().at(holder_.session).state, SessionState::kActive);
+  EXPECT_FALSE(has_rival_won());
 }
 
 TEST_F(EngineTakeBack, AClientThatAcknowledgesNothingIsLeftToItsLease) {
