@@ -127,7 +127,12 @@ void Admission::begin_join(const ClockReading& now) {
   self_.incarnation = std::max(self_.incarnation, joining_.incarnation());
   tenure_.want_horizon(now);
   Unheard given{0, joining_.inherited_leases_end(has_map, now)};
-  if (joining_.may_be_outdated(has_map) && !finds_service_running(now)) pass_lost_state(now);
+  if (joining_.may_be_outdated(has_map) && !finds_service_running(now)) {
+    pass_lost_state(now);
+    // The coordinator may be as old as this disk. Nodes that join later find the service running,
+    // so all slots wait.
+    past_.leases_until_ns = std::max(past_.leases_until_ns, joining_.unknown_leases_end(now));
+  }
   const std::optional<NodeRecord>& before = joining_.predecessor();
   resumption_.absent_since(before ? before->earliest_lease_end() : kLongAgo);
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);

@@ -96,11 +96,12 @@ Nanoseconds Joining::inherited_leases_end(bool has_map, const ClockReading& now)
     end_ns = std::max(end_ns, saturating_add(found_.record->horizon_tai_ns,
                                              on_disk ? 0 : found_.record->grace_ns));
   }
-  if (!has_map && past_is_unknown()) {
-    const Nanoseconds from_ns = std::min(found_.read_at_ns, now.tai.latest);
-    end_ns = std::max(end_ns, saturating_add(from_ns, self_.unknown_leases_ns));
-  }
-  return end_ns;
+  return has_map ? end_ns : std::max(end_ns, unknown_leases_end(now));
+}
+
+Nanoseconds Joining::unknown_leases_end(const ClockReading& now) const {
+  if (!past_is_unknown()) return kLongAgo;
+  return saturating_add(std::min(found_.read_at_ns, now.tai.latest), self_.unknown_leases_ns);
 }
 
 std::optional<SlotMap> map_for_join(const SlotMap& current, bool has_map, const NodeRecord& self,
@@ -115,6 +116,7 @@ std::optional<SlotMap> map_for_join(const SlotMap& current, bool has_map, const 
   // After a restore, raise the version above any cached one, or the map is ignored.
   bool is_needed = past.restore_is_waited_out && current.version <= past.map_version;
   for (SlotEntry& slot : map.slots) {
+    is_needed = is_needed || slot.leases_until_tai_ns < past.leases_until_ns;
     slot.leases_until_tai_ns = std::max(slot.leases_until_tai_ns, past.leases_until_ns);
     if (!has_map || slot.owner.node == self.id) {
       // Redistribute the slots: this incarnation may have a different number of lcores.

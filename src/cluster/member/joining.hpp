@@ -52,6 +52,8 @@ class Joining {
   [[nodiscard]] std::uint32_t incarnation() const;
   // The end of the leases that earlier incarnations may have given.
   [[nodiscard]] Nanoseconds inherited_leases_end(bool has_map, const ClockReading& now) const;
+  // The same for the leases that an empty or copied state directory does not show.
+  [[nodiscard]] Nanoseconds unknown_leases_end(const ClockReading& now) const;
   // Whether the service may have given tokens that neither the disk nor the coordinator shows.
   [[nodiscard]] bool may_be_outdated(bool has_map) const {
     return self_.may_be_outdated || (!has_map && past_is_unknown());

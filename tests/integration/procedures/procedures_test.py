@@ -1,0 +1,48 @@
+"""A seed draws an operator's procedures, and real daemons undergo them while clients hold, keep and wait.
+
+After each procedure: no lock had two holders, all tokens rose, kept locks are kept, and revoked keys are refused.
+
+usage: [FIRST=1] [SEEDS=3] [STEPS=6] procedures_test.py DRIFTLOCKD DRIFTLOCK [CASE|SEED...]
+"""
+
+import functools
+import itertools
+import os
+import random
+import time
+
+from lockers import Lockers
+from operator_steps import Operator
+from service import run_cases
+
+FIRST, SEEDS, STEPS = (int(os.environ.get(name, usual)) for name, usual in (("FIRST", 1), ("SEEDS", 3), ("STEPS", 6)))
+
+
+def play(service, operator, procedures):
+    with Lockers(service) as lockers:
+        lockers.check()
+        for procedure in procedures:
+            print(procedure.__name__, end="", flush=True)
+            began = time.monotonic()
+            procedure()
+            lockers.check()
+            operator.check()
+            print(f" ({time.monotonic() - began:.0f} s)", end=" ", flush=True)
+        print(f"{sum(lockers.grants.values())} grants")
+
+
+def case_cluster_rolls_back_twice(service):
+    """Neither etcd nor any disk knows of the leases that were granted after the first rollback."""
+    operator = Operator(service, random.Random(1), is_cluster=True)
+    play(service, operator, [operator.take_snapshot, operator.roll_back, operator.roll_back])
+
+
+def play_seed(seed, service):
+    choices = random.Random(seed)
+    operator = Operator(service, choices, is_cluster=choices.random() < 0.7)
+    first = [operator.keep_lock, operator.revoke_key, choices.choice((operator.back_up, operator.take_snapshot))]
+    play(service, operator, itertools.chain(first, (operator.choose() for _ in range(STEPS))))
+
+
+if __name__ == "__main__":
+    run_cases(globals() | {f"case_{seed}": functools.partial(play_seed, seed) for seed in range(FIRST, FIRST + SEEDS)})
