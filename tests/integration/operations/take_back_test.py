@@ -33,8 +33,8 @@ def case_holder_that_goes_on_loses_only_that_lock(service):
 
 def case_operator_allows_less_than_the_grace(service):
     service.start()
-    first = service.spawn(service.command_line(1, "run", "job", "--term", "1s", "--resume-within", "1m", "--grace", "1h",
-                                               "--", "sh", "-c", "trap '' TERM; echo runs; sleep 600"))
+    options, job = "--term 1s --resume-within 1m --grace 1h".split(), "trap '' TERM; echo runs; sleep 600"
+    first = service.spawn(service.command_line(1, "run", "job", *options, "--", "sh", "-c", job))
     first.wait_for("runs")
     service.ask(1, "take-back", "job")
     assert first.wait() == 123 and "before the command's grace is over" in first.output, first.output

@@ -233,7 +233,6 @@ CLUSTER_MUTATIONS = [
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
     "no-floor-by-the-clock": "--nodes 3 --faults none --lose-state",
-    "late-errors-believed": "--nodes 3 --survive",
     "tokens-without-lanes": "--nodes 3 --faults move --lose-state",
     "resumed-by-a-ticket": "--nodes 3 --resume --faults partition,node-crash --often 5",
     "wrong-time-is-waited-out": "--nodes 3 --faults source-step,node-crash --often 2",
@@ -255,6 +254,7 @@ SEARCHES = {
 
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
+    "late-errors-believed": "UnsignedErrors.*",
     "long-leases-forgotten": "SingleNodeTest.ALongLease*",
     "yields-before-it-is-stored": "EngineResume.*",
     "forced-before-it-is-stored": "*ForcedHold.*",
