@@ -37,13 +37,23 @@ std::vector<json> holders_left(const HeldLockName& lock, const json& answer) {
   return left;
 }
 
+AdminAnswer order_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
+                            std::uint64_t token) {
+  return ask_admin(settings, {{"command", "take_back"},
+                              {"scope", "cluster"},
+                              {"namespace", lock.namespace_id},
+                              {"key", lock.key},
+                              {"token", token},
+                              {"grace_ms", settings.grace_ns / kMillisecond}});
+}
+
 // A node forgets the order if the hold moves to another node or session, so it is then given again.
 int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
                     const Report& report) {
-  json question{{"command", "holders"},
-                {"scope", "cluster"},
-                {"namespace", lock.namespace_id},
-                {"key", lock.key}};
+  const json question{{"command", "holders"},
+                      {"scope", "cluster"},
+                      {"namespace", lock.namespace_id},
+                      {"key", lock.key}};
   using Clock = std::chrono::steady_clock;
   std::map<std::uint64_t, json> ordered_at;  // by token
   auto answered_at = Clock::now();
@@ -60,11 +70,7 @@ int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
     for (const json& holder : left) {
       const json place{holder["node"], holder["session_id"]};
       if (ordered_at[holder["token"]] == place) continue;
-      json order = question;
-      order.update({{"command", "take_back"},
-                    {"token", holder["token"]},
-                    {"grace_ms", settings.grace_ns / kMillisecond}});
-      const AdminAnswer begun = ask_admin(settings, order);
+      const AdminAnswer begun = order_take_back(settings, lock, holder["token"]);
       if (begun.ok()) ordered_at[holder["token"]] = place;
       if (begun.reason() == "not_held" && holder.contains("kept_until_ns")) {
         const char* const why = ordered_at[holder["token"]].is_null()
@@ -88,6 +94,9 @@ int take_back_command(const TakeBackSettings& settings, const Report& report) {
   if (!found.lock) return found.exit_code;
   const HeldLockName& lock = *found.lock;
   if (lock.tokens.empty()) {
+    // No hold has the token 0. The order only shows whether this is the service that was meant.
+    const AdminAnswer answer = order_take_back(settings, lock, 0);
+    if (!answer.ok() && answer.reason() != "not_held") return answer.fail(report);
     return report.fail(kExitRefused, "not_held",
                        "no holder of " + lock.name() + " is known" +
                            (settings.token == 0 ? "" : " by that token"));

@@ -16,7 +16,7 @@ QUESTIONS = ["status", "clients", "key", "key list", "namespace", "namespace lis
 ORDERS = ["key add x", "key set x --write 7", "key revoke x", "namespace set 8 name=x", "predict off", "predict act",
           "predict shadow", "log-level info", "reload-keys", "backup file", "cluster add 127.0.0.9",
           "cluster rotate-key", "cluster move 0 1", "cluster drain", "cluster undrain", "cluster remove 2"]
-FORCE = "force-release a"
+FORCE, TAKE_BACK = "force-release a", "take-back a"
 ON_THE_HOST = ["keygen", "cluster init 127.0.0.9 --etcd http://127.0.0.1:2379", "dev true", "agent", "probe -i lo",
                "setup", "cluster etcd"]
 IN_A_JOB = ["extend", "report progress"]  # the enclosing `run` has chosen service, key and lock
@@ -34,7 +34,8 @@ def check_refused(option: str, lines: list[str], cause: str) -> None:
 
 
 def case_no_command_or_option_is_left_out(_: Service) -> None:
-    lines = [each.split() for each in (*LOCKS, *ABOUT_LOCKS, *QUESTIONS, *ORDERS, FORCE, *ON_THE_HOST, *IN_A_JOB)]
+    lines = [each.split() for each in (*LOCKS, *ABOUT_LOCKS, *QUESTIONS, *ORDERS, FORCE, TAKE_BACK, *ON_THE_HOST,
+                                       *IN_A_JOB)]
     assert set(call("--complete")[1].split()) == {words[0] for words in lines} | {
         "--help", "--version", "--config", "--json", "--timeout", "--key-file",
         "--server", "--admin", "--namespace", "--client-id", "--description"}
@@ -51,12 +52,12 @@ def case_each_is_used_or_refused(service: Service) -> None:
     os.chdir(service.folder)
     config = service.write("client.toml", 'server = "127.0.0.1"\nadmin = "n1.sock"\nkey_file = "client"\n')
     os.environ.update(DRIFTLOCK_CONFIG=config, DRIFTLOCK_DETACHED=str(service.folder))
-    at_admin = [*ABOUT_LOCKS, *QUESTIONS, *ORDERS, FORCE]
+    at_admin = [*ABOUT_LOCKS, *QUESTIONS, *ORDERS, FORCE, TAKE_BACK]
     check_refused("--server 127.0.0.2", at_admin, "the server is 127.0.0.2")
     check_refused("--admin n2.sock", LOCKS, "the service at 127.0.0.2")
     check_refused("--admin gone.sock", LOCKS, "--admin does not tell")
     check_refused("--client-id 5", at_admin, "--client-id")
-    check_refused("--description why", [*ORDERS, FORCE, *ON_THE_HOST[:2]], "--description")
+    check_refused("--description why", [*ORDERS, FORCE, TAKE_BACK, *ON_THE_HOST[:2]], "--description")
     check_refused("-n 7", ORDERS + ON_THE_HOST, "--namespace")
     check_refused("", ["cluster drain --wait 1m"], "--wait")
     assert "event=order" not in service.nodes[1].output
