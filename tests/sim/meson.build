@@ -56,6 +56,9 @@ foreach language, seeds : {'python': ['2', '10'], 'go': ['4', '30']}
         suite: suite, timeout: 900)
     endforeach
   endforeach
+  # The snapshot is taken while the node is down, so both copies open a session afterwards.
+  test('sim_@0@_copies_without_a_session'.format(language), find_program('python3'),
+    args: cores + ['--copies', '--seed', '761', '--faults', 'all'], suite: 'sim', timeout: 900)
   foreach suite, size : sizes
     test('_'.join(suite, language, 'resume'), find_program('python3'),
       args: cores + ['--nodes', '3', '--seeds', seeds[size], '--faults', 'all', '--resume'], suite: suite, timeout: 900)

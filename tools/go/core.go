@@ -101,6 +101,7 @@ type core struct {
 	isClosing  bool
 
 	hasUsedIdentity bool
+	slowHandshakes  int // since the identity was last in use
 }
 
 func newCore(env *environment) *core {
@@ -191,13 +192,21 @@ func (c *core) isClosed() bool {
 }
 
 // changeIdentityIfFree: copies of a process must not stay one incarnation, or the death of one would free the other's
-// locks. A copy cannot tell that it is one, but it has lost its sessions.
+// locks. A copy cannot tell that it is one, but it has lost its sessions. An unused identity may predate the copy too,
+// unless it is drawn for a handshake that gets a quick answer. The limit doubles, so that a slow path gets a session.
 func (c *core) changeIdentityIfFree() {
-	isInUse := c.holdsLocks()
+	isInUse, isOpening, wasSlow := c.holdsLocks(), false, false
 	for _, l := range c.router.links {
 		isInUse = isInUse || (l.session != nil && !l.session.isDoubted)
+		isOpening = isOpening || l.opening != nil
+		wasSlow = wasSlow || (l.opening != nil && l.opening.opensForCookie > 1<<c.slowHandshakes)
 	}
-	if c.hasUsedIdentity && !isInUse {
+	if isInUse {
+		c.slowHandshakes = 0
+	} else if c.hasUsedIdentity || !isOpening || wasSlow {
+		if wasSlow {
+			c.slowHandshakes++
+		}
 		c.env.identity = c.env.random(8)
 		for _, l := range c.router.links {
 			l.opening = nil

@@ -161,8 +161,10 @@ func (l *link) open() int64 {
 	if l.openingSinceNs = least(l.openingSinceNs, nowNs); nowNs < l.mayOpenNs {
 		return l.mayOpenNs
 	}
-	if l.opening == nil || len(l.opening.sentNs) >= opensMax {
-		l.opening = newOpening(l.env, l.env.key())
+	if former := l.opening; former == nil || len(former.sentNs) >= opensMax {
+		if l.opening = newOpening(l.env, l.env.key()); former != nil {
+			l.opening.unanswered = former.unanswered
+		}
 	}
 	if l.opening.dueNs <= nowNs {
 		l.opening.send(l.address)

@@ -20,6 +20,9 @@ type opening struct {
 	record openRequest
 	sentNs map[uint64]int64 // by nonce
 	dueNs  int64
+
+	unanswered     int // opens since the last cookie
+	opensForCookie int // how many opens the cookie took; 0 without a cookie
 }
 
 func newOpening(env *environment, key clientKey) *opening {
@@ -41,6 +44,7 @@ func newOpening(env *environment, key clientKey) *opening {
 
 func (o *opening) send(to netip.AddrPort) {
 	nonce := o.env.nonce()
+	o.unanswered++
 	o.sentNs[nonce], o.dueNs = o.env.nowNs, o.env.nowNs+o.env.hurried(openRetryNs)
 	sealed := signer(o.key.secret).seal(frame(o.key.id, nonce, appendLayout(nil, recordBytes, o.record)))
 	o.env.datagrams = append(o.env.datagrams, datagram{to, sealed})
@@ -60,6 +64,7 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 	if answer.status == statusCookie {
 		if o.record.cookie != answer.cookie {
 			o.record.cookie, o.dueNs = answer.cookie, 0
+			o.opensForCookie, o.unanswered = o.unanswered, 0
 		}
 		return nil, nil
 	}

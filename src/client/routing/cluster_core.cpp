@@ -159,6 +159,7 @@ void ClusterCore::collect(Link& link, const LocalTime& now) {
     }
     events_.push_back(event);
   }
+  if (!has_used_life_) change_life_after_silence(link, now);
 }
 
 // Copies of a process must not stay one incarnation: the death of one would free the other's locks.
@@ -169,6 +170,19 @@ void ClusterCore::change_life_if_free(const LocalTime& now) {
       std::ranges::any_of(router_.links(), is_trusted))
     return;
   has_used_life_ = false;
+  opens_trusted_ = 1;
+  change_life(now);
+}
+
+// The process may have been copied while it waited for a node. The limit doubles, so that a client
+// on a slow path still gets a session.
+void ClusterCore::change_life_after_silence(const Link& link, const LocalTime& now) {
+  if (link.core().opens_for_cookie() <= opens_trusted_ || !options_.fresh_random) return;
+  opens_trusted_ *= 2;
+  change_life(now);
+}
+
+void ClusterCore::change_life(const LocalTime& now) {
   options_.life = options_.fresh_random();
   for (const auto& link : router_.links()) link->touch().set_life(options_.life, now);
 }

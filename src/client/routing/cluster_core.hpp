@@ -123,6 +123,8 @@ class ClusterCore {
   void collect(const LocalTime& now);
   void collect(Link& link, const LocalTime& now);
   void change_life_if_free(const LocalTime& now);
+  void change_life_after_silence(const Link& link, const LocalTime& now);
+  void change_life(const LocalTime& now);
   void apply_map(const LocalTime& now);
 
   SessionOptions options_;
@@ -133,6 +135,7 @@ class ClusterCore {
   Operations operations_{options_, router_, reclaims_, memory_};
   SessionCounters of_closed_;  // of the links that are gone
   bool has_used_life_ = false;
+  std::uint32_t opens_trusted_ = 1;  // see change_life_after_silence()
   bool told_open_ = false;
   bool told_closed_ = false;
 };

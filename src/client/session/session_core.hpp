@@ -103,6 +103,7 @@ class SessionCore {
   [[nodiscard]] std::size_t adopting() const { return locking_.moves().adopting(); }
   // An open that has long been unanswered is tried again now.
   void hurry(const LocalTime& now) { opening_.hurry(now); }
+  [[nodiscard]] std::uint32_t opens_for_cookie() const { return opening_.opens_for_cookie(); }
   // The incarnation of the sessions that open from now on.
   void set_life(std::uint64_t life, const LocalTime& now) {
     session_.options.life = life;

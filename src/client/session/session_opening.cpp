@@ -25,6 +25,7 @@ void Opening::start(const LocalTime& now) {
   if (is_active_) return;
   pass_.reset();
   tries_ = refusals_ = 0;
+  opens_since_cookie_ = 0;
   is_active_ = true;
   begin_attempt(now);
   next_send_ns_ = now.local_ns + session_.jittered(session_.hurried(pace_.before_opening()));
@@ -36,6 +37,7 @@ void Opening::begin_attempt(const LocalTime& now) {
   session_.draw_salt(now);
   handshake_ = Handshake(options_, session_.nonces);
   session_.sent.forget_opens();
+  opens_for_cookie_ = 0;
 }
 
 std::size_t Opening::write(const LocalTime& now, std::span<std::uint8_t> out) {
@@ -52,6 +54,7 @@ std::size_t Opening::write(const LocalTime& now, std::span<std::uint8_t> out) {
   sign_datagram(options_.client_key, out.first(bytes));
   session_.sent.add(nonce, now).opens = true;
   if (tries_ > 0) ++session_.counters.repeated;
+  ++opens_since_cookie_;
   next_send_ns_ = now.local_ns + session_.retry_ns(tries_++);
   return bytes;
 }
@@ -61,6 +64,7 @@ std::optional<Channel> Opening::receive(const wire::OpenReply& reply, const wire
   if (pass_) session_.heard_local_ns = now.local_ns;
   if (reply.status == wire::Status::kCookie) {
     handshake_.take_cookie(reply.cookie);
+    opens_for_cookie_ = std::exchange(opens_since_cookie_, 0);
     next_send_ns_ = now.local_ns;
   } else if (reply.status == wire::Status::kDenied && !options_.encrypt) {  // the node requires it
     options_.encrypt = true;

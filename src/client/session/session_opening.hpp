@@ -51,6 +51,10 @@ class Opening {
   bool complete(const wire::OpenReply& reply, const LocalTime& now);
 
   [[nodiscard]] bool is_active() const { return is_active_; }
+  // How many opens were sent before this handshake got its cookie; 0 without a cookie.
+  [[nodiscard]] std::uint32_t opens_for_cookie() const {
+    return is_active_ ? opens_for_cookie_ : 0;
+  }
   [[nodiscard]] Nanoseconds wake_at() const { return is_active_ ? next_send_ns_ : kNever; }
   [[nodiscard]] std::optional<wire::Status> refusal() const { return refusal_; }
 
@@ -73,6 +77,8 @@ class Opening {
   std::optional<Pass> pass_;
   std::optional<wire::Status> refusal_;
   Nanoseconds next_send_ns_ = 0;
+  std::uint32_t opens_since_cookie_ = 0;
+  std::uint32_t opens_for_cookie_ = 0;
   std::uint32_t tries_ = 0;
   std::uint32_t refusals_ = 0;
   bool is_active_ = false;

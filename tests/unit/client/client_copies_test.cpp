@@ -193,4 +193,19 @@ TEST_F(Copies, ALockOfTheSnapshotStaysWithOneAfterARenewal) {
   for (int second = 0; second < 10; ++second, run(kSecond)) EXPECT_EQ(holders(), 1);
 }
 
+TEST_F(Copies, CopiesThatAwaitTheirFirstSessionBecomeTwoIncarnations) {
+  for (Copy& copy : copies) copy.hears_replies = false;
+  start();
+  run(2 * kSecond);
+  part();
+  for (Copy& copy : copies) copy.hears_replies = true;
+  run(2 * kSecond);
+  const auto life_of = [](const Copy& copy) {
+    return copy.core->will().value_or(Will{}).client_life;
+  };
+  EXPECT_NE(life_of(copies[0]), 0U);
+  EXPECT_NE(life_of(copies[1]), 0U);
+  EXPECT_NE(life_of(copies[0]), life_of(copies[1]));
+}
+
 }  // namespace client_copies_test

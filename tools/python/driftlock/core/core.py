@@ -28,6 +28,7 @@ class Core:
         self._successors: dict[Endpoint, None] = {}  # of a failed owner: they wait for this client's reclaims
         self._audits: dict[Session, Audit] = {}
         self._is_closing = self._has_used_identity = False
+        self._opens_trusted = 1
 
     def set_time(self, now_ns: int, tai_ns: int) -> None:
         self.context.now_ns, self.context.tai_ns = now_ns, tai_ns
@@ -100,11 +101,17 @@ class Core:
 
     def _change_identity_if_free(self) -> None:
         """Copies of a process must not stay one incarnation: the death of one would free the other's locks. A copy
-        cannot tell that it is one, but it has lost its sessions."""
+        cannot tell that it is one, but it has lost its sessions. An unused identity may predate the copy too, unless it
+        is drawn for a handshake that gets a quick answer. The limit doubles, so that a slow path gets a session."""
         if self.holds_locks() or any(link.session and not link.session.is_doubted
                                      for link in self.router.links.values()):
-            self._has_used_identity = True
-        elif self._has_used_identity:
+            self._has_used_identity, self._opens_trusted = True, 1
+            return
+        counts = [count for link in self.router.links.values() if (count := link.opens_for_cookie()) is not None]
+        was_slow = any(count > self._opens_trusted for count in counts)
+        if was_slow:
+            self._opens_trusted *= 2
+        if self._has_used_identity or not counts or was_slow:
             self._has_used_identity, self.context.identity = False, self.context.random(8)
 
     def _tell_successors(self) -> None:

@@ -134,10 +134,14 @@ class Link:
         if now_ns < self._may_open_ns:
             return self._may_open_ns
         if self._opening is None or self._opening.is_spent():
-            self._opening = Opening(self._context)
+            self._opening = Opening(self._context, self._opening)
         if self._opening.due_ns <= now_ns:
             self._opening.send(self.address)
         return self._opening.due_ns
+
+    def opens_for_cookie(self) -> int | None:
+        """The number of opens that the handshake's cookie took; 0 without a cookie, None without a handshake."""
+        return self._opening.opens_for_cookie if self._opening else None
 
     def receive(self, session_id: int, nonce: int, data: bytes) -> None:
         """Ignores the datagrams of other links."""
