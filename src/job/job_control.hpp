@@ -104,7 +104,7 @@ class JobControl {
   // `hold_left`: until the longest hold ends.
   JobControl(const Terms& terms, Duration hold_left, JobHost& host);
 
-  // What has happened. Call step() after each.
+  // The host reports events by these calls, and calls step() after each.
   void command_ended(bool by_signal);
   void heed(const Signal& signal);
   void front_died();

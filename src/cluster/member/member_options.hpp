@@ -58,7 +58,7 @@ struct Incarnation {
   bool needs_lanes = false;  // see TokenStart
 };
 
-// What belongs in the state directory, for the next Incarnation.
+// The node writes these values to its state directory, for its next Incarnation.
 struct Remembered {
   std::uint32_t epoch = 0;
   std::uint64_t map_version = 0;

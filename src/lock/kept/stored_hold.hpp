@@ -11,7 +11,7 @@
 
 namespace driftlock {
 
-// Nodes skip at least so many epochs if the store may have lost changes: docs/ownership.md.
+// The least number of epochs that a node skips if the store may have lost changes.
 inline constexpr std::uint32_t kEpochGapMin = 256;
 
 struct StoredHold {
