@@ -5,6 +5,7 @@ import platform
 import re
 import select
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
@@ -40,6 +41,27 @@ def find_mirror():
     return None
 
 
+def debootstrap(path, suite):
+    if shutil.which("debootstrap") is None:
+        skip("debootstrap is not installed")
+    path.chmod(0o755)  # it is everybody's "/" in there
+    mirror = find_mirror()
+    if mirror is None:
+        skip(f"no mirror of {SUITE} in this machine's lists")
+    made = subprocess.run(["debootstrap", "--variant=minbase", suite, path, mirror],
+                          capture_output=True, text=True, check=False)
+    if made.returncode != 0:
+        skip("debootstrap could not make a root: " + (made.stdout + made.stderr)[-300:])
+
+
+def copy_checkout(top, to):
+    """Copies the files as they are now, with changes that are not committed."""
+    for name in run("git", "-C", top, "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"):
+        if (top / name).is_file():
+            (to / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(top / name, to / name)
+
+
 class Root:
     """A fresh Debian, in a mount namespace that goes with this process."""
 
@@ -50,14 +72,7 @@ class Root:
         self.services = []  # ended with this, whatever happens
 
     def __enter__(self):
-        self.path.chmod(0o755)  # it is everybody's "/" in there
-        mirror = find_mirror()
-        if mirror is None:
-            skip(f"no mirror of {SUITE} in this machine's lists")
-        made = subprocess.run(["debootstrap", "--variant=minbase", self.suite, self.path, mirror],
-                              capture_output=True, text=True, check=False)
-        if made.returncode != 0:
-            skip("debootstrap could not make a root: " + (made.stdout + made.stderr)[-300:])
+        debootstrap(self.path, self.suite)
         # Devices of its own: nothing of this machine's is in there to be deleted with it.
         run("mount", "-t", "tmpfs", "dev", self.path / "dev")
         for name, minor in (("null", 3), ("zero", 5), ("full", 7), ("random", 8), ("urandom", 9)):

@@ -5,27 +5,17 @@ usage: quickstart_root_test.py TOP CODENAME
 """
 import os
 import pathlib
-import shutil
 import sys
 import tempfile
 
-from fresh_root import Root, run, skip
+from fresh_root import Root, copy_checkout, run, skip
 
 CHECKOUT = "/driftlock"
-
-
-def copy_checkout(top, to):
-    for name in run("git", "-C", top, "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"):
-        if (top / name).is_file():
-            (to / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy2(top / name, to / name)
 
 
 def main():
     if os.geteuid() != 0:
         skip("a root of its own needs root")
-    if shutil.which("debootstrap") is None:
-        skip("debootstrap is not installed")
     if os.environ.get("DRIFTLOCK_OWN_MOUNTS") != "1":
         os.environ["DRIFTLOCK_OWN_MOUNTS"] = "1"
         os.execvp("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, *sys.argv])

@@ -2,6 +2,7 @@
 // (proc_pid_mountinfo(5)). In a container, a mount may show only a part of its hierarchy.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>

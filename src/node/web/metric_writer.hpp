@@ -3,6 +3,7 @@
 #pragma once
 
 #include <prometheus/metric_family.h>
+#include <cstdint>
 
 #include <initializer_list>
 #include <limits>
