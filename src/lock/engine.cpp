@@ -52,7 +52,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       kept_(ledger_, out_, authority_, claims_, queues_, sessions_),
       suspensions_(ledger_, out_, authority_, kept_),
       rights_(ledger_, out_, claims_, queues_, sessions_),
-      locking_(ledger_, out_, authority_, claims_, queues_, suspects_, transfers_),
+      locking_(ledger_, out_, authority_, claims_, queues_, suspects_, take_backs_, transfers_),
       kept_requests_(ledger_, authority_, claims_, queues_, rights_, kept_),
       questions_(ledger_, authority_, rights_, locking_, kept_requests_),
       answers_(ledger_, authority_, claims_) {

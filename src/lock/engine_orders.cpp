@@ -27,7 +27,10 @@ bool Engine::take_back(const LockKey& name, std::uint64_t token, Duration grace,
   const KeptHold* const hold = ledger_.kept.find(token);
   if (hold != nullptr && hold->is_suspended() && !hold->is_kept())
     return force_release(name, token, now) != 0;
-  return take_backs_.begin(lock, token, grace, ClockNow(now));
+  if (!take_backs_.begin(lock, token, grace, ClockNow(now))) return false;
+  queues_.end_upgrade(ledger_.holder_under(lock, token));
+  queues_.serve(now);
+  return true;
 }
 
 bool Engine::awaits_forced_end(const LockKey& name) {

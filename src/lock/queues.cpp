@@ -74,6 +74,12 @@ std::uint32_t Queues::upgraded(std::uint32_t head) const {
   return ledger_.holder_of(ledger_.locks.lock_of(head), waiter.session, asked.granted.token);
 }
 
+void Queues::end_upgrade(std::uint32_t holder) {
+  const std::uint32_t head = ledger_.locks.first_waiter(ledger_.locks.lock_of(holder));
+  if (head == kNil || ledger_.locks.claim(head).wait_kind != WaitKind::kUpgrade) return;
+  if (upgraded(head) == holder) end(head, Status::kBusy, true);
+}
+
 bool Queues::has_turn(std::uint32_t waiter) const {
   const std::uint32_t lock = ledger_.locks.lock_of(waiter);
   return ledger_.locks.first_waiter(lock) == waiter && fits(lock, waiter);

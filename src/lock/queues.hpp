@@ -36,6 +36,8 @@ class Queues {
   void end_all_of(std::uint32_t session, wire::Status status);
   // Answers a try-lock that waited for an early grant: the lock is in use.
   void end_try(std::uint32_t lock);
+  // If the holder waits for an upgrade, refuses that upgrade.
+  void end_upgrade(std::uint32_t holder);
 
   // Serves the postponed locks. If their list overflowed, it scans a slice of all locks.
   void resume(const ClockReading& now);

@@ -19,7 +19,7 @@ bool TakeBacks::begin(std::uint32_t lock, std::uint64_t token, Duration grace,
                       const ClockNow& now) {
   const std::uint32_t claim = ledger_.holder_under(lock, token);
   if (claim == kNil || !ledger_.locks.claim(claim).is_in_use()) return false;
-  if (std::ranges::count(holds_, token, &Hold::token) != 0) return true;
+  if (has(token)) return true;
   const std::uint32_t index = ledger_.locks.claim(claim).session;
   const Session& session = ledger_.sessions.at(index);
   if (!session.has_client() || holds_.size() == ledger_.options.take_backs_max) return false;
@@ -27,6 +27,10 @@ bool TakeBacks::begin(std::uint32_t lock, std::uint64_t token, Duration grace,
       std::max(grace, Duration(session.term_ns())) + Duration(session.lock_delay_ms * kMillisecond);
   holds_.push_back({token, session.id, lock, index, Stage::kAsked, now.latest() + patience, {}});
   return true;
+}
+
+bool TakeBacks::has(std::uint64_t token) const {
+  return std::ranges::count(holds_, token, &Hold::token) != 0;
 }
 
 void TakeBacks::turn(const ClockNow& now) {

@@ -6,6 +6,7 @@
 //   revoked  the holder is told that it has lost the lock, which stays taken
 //   heard    the holder has acknowledged that, and gets one term and its lock delay to stop
 // A session that acknowledges no losses is not renewed any more instead, and its lease runs out.
+// The hold cannot be upgraded meanwhile, because it would then go on under a new token.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,7 @@ class TakeBacks {
   [[nodiscard]] bool begin(std::uint32_t lock, std::uint64_t token, Duration grace,
                            const ClockNow& now);
   [[nodiscard]] bool any() const { return !holds_.empty(); }
+  [[nodiscard]] bool has(std::uint64_t token) const;
   void turn(const ClockNow& now);
 
  private:

@@ -216,6 +216,7 @@ std::string describe_lock(const json& lock) {
     }
     holders += (holders.empty() ? "" : ", ") + client_name(holder);
     if (holder.contains("who")) holders += " (" + shown(holder, "who") + ")";
+    if (text(holder, "kept_for") == "suspended holder") holders += " suspended";
   }
   std::array<char, 256> line{};
   std::snprintf(line.data(), line.size(), "%-*s  %-9s  %7s  %10s  %10s  %s",

@@ -340,6 +340,10 @@ int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
     if (lock.hold_left_ns() <= 0)
       return report.fail(kExitLost, "lost",
                          printable(lock.key()) + " was held for the namespace's hold_max_ms");
+    if (lock.view()->is_taken_back()) {
+      return report.fail(kExitLost, "lost",
+                         "an operator has taken " + printable(lock.key()) + " back");
+    }
     if (lock.standing() == client::Standing::kLost) {
       return report.fail(kExitLost, "lost", "the lease of " + printable(lock.key()) + " was lost");
     }

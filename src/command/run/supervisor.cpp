@@ -57,6 +57,10 @@ std::string words_for_loss(job::Cause cause, const std::string& key) {
 job::Terms plan_job(Client& client, const HoldSettings& settings, const Report& report) {
   job::Terms plain = settings.job_terms();
   plain.term = Duration(client.term_ns());
+  if (settings.term_ns != kNever && settings.term_ns >= plain.term.count() + kMillisecond) {
+    report.note("--term is above the node's lease.term_max_ms, so the term is " +
+                format_duration(plain.term.count()));
+  }
   if (plain.resumes() || settings.asked_grace_ns <= 0) return plain;
   job::Terms lengthened = plain;
   lengthened.lease_fits_grace = true;

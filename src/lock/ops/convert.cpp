@@ -27,7 +27,8 @@ void LockOperations::convert(std::uint32_t session, const wire::ConvertRequest& 
   const bool was_early = ledger_.locks.claim(claim).granted_early();
   const bool lowers = permits.wanted <= ledger_.locks.claim(claim).permits && !was_early;
   if (!lowers) {
-    slot.status = authority_.ownership.may_grant(now, lock);
+    slot.status =
+        take_backs_.has(request.token) ? Status::kBusy : authority_.ownership.may_grant(now, lock);
   } else if (ledger_.namespaces.fence(request.namespace_id) &&
              authority_.ownership.may_be_reclaimed(now, lock_named_by(request))) {
     // A client that took it over at the former owner may still reclaim.

@@ -9,6 +9,7 @@
 #include "src/lock/failover/transfers.hpp"
 #include "src/lock/queues.hpp"
 #include "src/lock/suspects.hpp"
+#include "src/lock/take_backs.hpp"
 #include "src/wire/operations.hpp"
 
 namespace driftlock {
@@ -24,13 +25,14 @@ struct PermitsWanted {
 class LockOperations {
  public:
   LockOperations(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims, Queues& queues,
-                 Suspects& suspects, Transfers& transfers)
+                 Suspects& suspects, const TakeBacks& take_backs, Transfers& transfers)
       : ledger_(ledger),
         out_(out),
         authority_(authority),
         claims_(claims),
         queues_(queues),
         suspects_(suspects),
+        take_backs_(take_backs),
         transfers_(transfers) {}
 
   void acquire(std::uint32_t session, const wire::AcquireRequest& request, std::uint64_t key_hash,
@@ -126,6 +128,7 @@ class LockOperations {
   Claims& claims_;
   Queues& queues_;
   Suspects& suspects_;
+  const TakeBacks& take_backs_;
   Transfers& transfers_;
 };
 

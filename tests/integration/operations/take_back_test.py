@@ -49,6 +49,14 @@ def case_order_outlasts_a_restart(service):
     assert order.wait() == 0 and not taken.still_held(), order.output
 
 
+def case_command_lock_lets_go(service):
+    service.start()
+    holder = service.spawn(service.command_line(1, "lock", "job"))
+    holder.wait_for("locked job")
+    service.ask(1, "take-back", "job", "--grace", "1h")
+    assert holder.wait() == 4 and "an operator has taken job back" in holder.output, holder.output
+
+
 def case_nothing_to_take(service):
     service.start()
     for words in (("take-back", "--token", ""), ("take-back", "--token", "0"), ("force-release", "--token", ""),

@@ -70,5 +70,23 @@ TEST_F(EngineTakeBack, AClientThatAcknowledgesNothingIsLeftToItsLease) {
   EXPECT_TRUE(has_rival_won());
 }
 
+TEST_F(EngineTakeBack, AHolderCannotEscapeByAnUpgrade) {
+  begin(wire::kHearsLosses);
+  ASSERT_EQ(convert(holder_, "x", token_, Mode::kShared).status, Status::kOk);
+  EXPECT_EQ(convert(holder_, "x", token_, Mode::kExclusive).status, Status::kBusy);
+}
+
+TEST_F(EngineTakeBack, AnUpgradeThatWaitsIsRefused) {
+  holder_ = open();
+  token_ = acquire(holder_, "x", 0, Mode::kShared).token;
+  const std::uint64_t other = acquire(rival_, "x", 0, Mode::kShared).token;
+  ASSERT_EQ(convert(holder_, "x", token_, Mode::kExclusive, kNever).status, Status::kQueued);
+  const std::uint8_t name = 'x';
+  ASSERT_TRUE(node_->take_back({0, {&name, 1}}, token_, {}, reading()));
+  EXPECT_EQ(pushed().status, Status::kBusy);
+  ASSERT_EQ(release(rival_, "x", other).status, Status::kOk);
+  EXPECT_EQ(release(holder_, "x", token_).status, Status::kOk) << "its token has changed";
+}
+
 }  // namespace engine_take_back_test
 }  // namespace driftlock::test
