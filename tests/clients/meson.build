@@ -23,9 +23,14 @@ endforeach
 workers = portable + [
   executable('worker_c', 'worker/worker.c', c_args: '-D_GNU_SOURCE', dependencies: libdriftlock_dep),
   executable('worker_cpp', 'worker/worker.cpp', override_options: ['optimization=0'], dependencies: libdriftlock_dep)]
-test('scenarios', python, args: [files('scenarios_test.py'), driftlockd, driftlock_exe], depends: workers,
+scenarios_test = [files('scenarios_test.py'), driftlockd, driftlock_exe]
+usual_scenarios = scenarios_test + ['table', 'resuming', 'restart']
+test('scenarios', python, args: usual_scenarios + 'busy', depends: workers,
   env: client_environment, kwargs: long_test, timeout: 900)
-test('other_systems', python, args: [files('scenarios_test.py'), driftlockd, driftlock_exe], depends: libdriftlock,
+# The command has no client before it asks for its lock, so there is nothing to copy.
+test('scenarios_of_copies', python, args: scenarios_test + 'copies', depends: workers, suite: 'runtimes', timeout: 900,
+  env: client_environment + {'CLIENTS': 'c,cpp,python,pure-python,asyncio,go,rust,java,node'})
+test('other_systems', python, args: usual_scenarios, depends: libdriftlock,
   env: client_environment + {'CLIENTS': 'python-darwin,python-win32,go-wine'}, suite: 'systems', timeout: 900)
 test('election_storm', python, args: [files('election_storm_test.py'), driftlockd, driftlock_exe], depends: workers,
   env: client_environment, suite: 'chaos', kwargs: alone, timeout: 1200)

@@ -68,9 +68,9 @@ class Path(contextlib.ExitStack):
 class Cell:
     """One scenario for one client, with a lock and a path of its own."""
 
-    def __init__(self, service, journal, rival, worker, lock, path, restart):
+    def __init__(self, service, journal, rival, worker, lock, path, meeting):
         self.service, self.journal, self.rival, self.worker, self.path = service, journal, rival, worker, path
-        self.lock, self.who, self.restart = lock, f"{lock}/worker", restart
+        self.lock, self.who, self.meeting = lock, f"{lock}/worker", meeting
 
     def use_own_process(self, *before):
         self.worker = Worker(self.service, self.journal, self.worker.client, before)
@@ -92,7 +92,7 @@ class Cell:
     def outlast_restart(self):
         """All cells of the round wait for one restart of the node. Its errors then arrive again for a whole term."""
         token = self.rival.query(self.lock).token
-        self.restart.wait(120)
+        self.meeting.wait(120)
         until("the node sends an error", lambda: self.path.errors)
         for _ in range(RESTART_TERM // 500):
             time.sleep(0.5)
@@ -165,6 +165,50 @@ def leader_has_no_free_descriptor(cell):
     if cell.worker.client != "go-wine":  # Wine needs descriptors for each new thread
         cell.worker.fill_descriptors()
     cell.outlast_restart()
+
+
+def leader_has_a_busy_runtime(cell):
+    """All these programs share one processor."""
+    cell.use_own_process("env", "GOMAXPROCS=1", "taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
+    cell.open(term=4000)
+    cell.lead(step=0)
+    token = cell.rival.query(cell.lock).token
+    cell.meeting.wait(120)
+    cell.worker.say("busy", cell.who, "-", 9000)
+    cell.expect("idle")
+    assert cell.rival.query(cell.lock).token == token, "it has lost its lock"
+    assert not cell.journal.count(cell.who, "told"), "it was told to stop"
+
+
+def run_two_copies(cell, term, stored_s):
+    """The first copy leads, and vanishes without a word. The second does the same. Returns the first one's token."""
+    cell.use_own_process("setsid")
+    cell.open(term=term)
+    cell.worker.say("wait", cell.who, f"{cell.lock}.before", LONG, 0)
+    cell.expect("granted")
+    until("it has released", lambda: not cell.rival.query(f"{cell.lock}.before").holders)
+    cell.worker.take_snapshot()
+    time.sleep(stored_s)
+    cell.worker.start_copy()
+    cell.lead(step=0)
+    token = cell.rival.query(cell.lock).token
+    cell.worker.kill()
+    cell.worker.start_copy()
+    cell.worker.say("lead", cell.who, cell.lock, 0, 0, 0, 0)
+    return token
+
+
+def copies_of_a_live_session(cell):
+    token = run_two_copies(cell, term=LONG, stored_s=0)
+    until("the second copy waits", lambda: cell.rival.query(cell.lock).waiters)
+    assert cell.rival.query(cell.lock).token == token, "the first copy has lost its lock"
+    assert cell.journal.count(cell.who, "begin") == 1, "both copies lead"
+
+
+def copies_of_an_ended_session(cell):
+    token = run_two_copies(cell, term=4000, stored_s=6)
+    cell.expect("begin", 2)
+    assert cell.rival.query(cell.lock).token > token, "both copies have one hold"
 
 
 def suspend_leader(cell):
@@ -323,10 +367,19 @@ def case_resuming(service):
 
 
 def case_restart(service):
-    play_rounds(service, [(leader_ignores_late_errors, leader_has_no_free_descriptor)])
+    play_rounds(service, [(leader_ignores_late_errors, leader_has_no_free_descriptor)], restarts=True)
 
 
-def play_rounds(service, rounds, **settings):
+def case_busy(service):
+    play_rounds(service, [(leader_has_a_busy_runtime,)])
+
+
+def case_copies(service):
+    play_rounds(service, [(copies_of_a_live_session, copies_of_an_ended_session)])
+
+
+def play_rounds(service, rounds, restarts=False, **settings):
+    """The cells of a round may wait for each other. With `restarts`, the node then restarts."""
     clients = os.environ.get("CLIENTS", ",".join(CLIENTS)).split(",")
     for client in clients:
         program(client)
@@ -339,9 +392,9 @@ def play_rounds(service, rounds, **settings):
     rival.lock("ready", wait=60).release()
     workers = [Worker(service, journal, client) for client in clients]
 
-    def play(scenario, worker, restart):
+    def play(scenario, worker, meeting):
         with Path() as path:
-            cell = Cell(service, journal, rival, worker, f"{scenario.__name__}.{worker.client}", path, restart)
+            cell = Cell(service, journal, rival, worker, f"{scenario.__name__}.{worker.client}", path, meeting)
             try:
                 scenario(cell)
             finally:
@@ -352,9 +405,10 @@ def play_rounds(service, rounds, **settings):
     for scenarios in rounds:
         if wait_covers_a_full_table in scenarios:
             rival.lock("filler", hold_min=7).release()
-        restart = threading.Barrier(len(scenarios) * len(workers), lambda: service.restart(**settings))
-        with concurrent.futures.ThreadPoolExecutor(restart.parties) as pool:
-            rows = {each.__name__: [pool.submit(play, each, worker, restart) for worker in workers]
+        meeting = threading.Barrier(len(scenarios) * len(workers),
+                                    (lambda: service.restart(**settings)) if restarts else None)
+        with concurrent.futures.ThreadPoolExecutor(meeting.parties) as pool:
+            rows = {each.__name__: [pool.submit(play, each, worker, meeting) for worker in workers]
                     for each in scenarios}
         for name, row in rows.items():
             errors = {client: cell.exception() for client, cell in zip(clients, row, strict=True)}

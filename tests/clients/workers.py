@@ -8,6 +8,7 @@ A program reads commands from its input. ID names one of its clients, and times 
                                             `end`. `over` is the end of the election
     wait ID LOCK LIMIT HOLD_MIN             waits for a lock, without a thread if it can: `granted` or `over`
     close ID                                `closed`
+    busy ID - TIME                          leaves the language's runtime no capacity for that time: `idle`
 
 It answers with lines `ID WORD`. All programs append them to one file, so their order needs no clock."""
 import contextlib
@@ -15,8 +16,10 @@ import functools
 import os
 import pathlib
 import resource
+import signal
 import subprocess
 import sys
+import tempfile
 
 import runtimes
 from actors import compiled
@@ -25,6 +28,7 @@ from toolchains import TOP, call, go
 
 CLIENTS = "c", "cpp", "python", "pure-python", "asyncio", "go", "rust", "java", "node", "command"
 OTHER_SYSTEMS = "python-darwin", "python-win32", "go-wine"  # these have no agent
+CRIU = "/usr/local/lib/driftlock-test/criu/criu"  # tools/test unpacks it for suite `runtimes`
 SOURCES = TOP / "tests/clients/worker"
 WORK = pathlib.Path(os.environ["WORK"])
 
@@ -104,6 +108,7 @@ class Worker:
             self._process = subprocess.Popen(
                 [*before, *program(client)], stdin=subprocess.PIPE, stdout=journal.file, stderr=log, bufsize=0,
                 env={**os.environ, "DRIFTLOCK_KEY_FILE": str(service.folder / "client")})
+        self._pid, self._snapshot, self._input = self._process.pid, None, None
         service.callback(self.kill)
 
     def say(self, *words):
@@ -121,7 +126,26 @@ class Worker:
                     limit = min(set(range(len(used) + 1)) - used)
                     resource.prlimit(pid, resource.RLIMIT_NOFILE, (limit, limit))
 
+    def take_snapshot(self):
+        """CRIU saves the program, which then ends. The program must lead a session."""
+        self._snapshot = tempfile.mkdtemp(dir=self.log.parent)
+        self._input = os.readlink(f"/proc/{self._pid}/fd/0")
+        call(CRIU, "dump", "--tree", self._pid, "--images-dir", self._snapshot)
+        self.kill()
+
+    def start_copy(self):
+        """A copy has the memory and the addresses of the snapshot, so only one can run at a time."""
+        restored = pathlib.Path(self._snapshot, "pid")
+        restored.unlink(missing_ok=True)
+        with self.log.open("ab") as log:
+            self._process = subprocess.Popen(
+                [CRIU, "restore", "--images-dir", self._snapshot, "--pidfile", restored, "--inherit-fd",
+                 f"fd[0]:{self._input}"], stdin=subprocess.PIPE, stdout=log, stderr=log, bufsize=0)
+        until("CRIU restores it", lambda: restored.exists() or self._process.poll() is not None)
+        assert self._process.poll() is None, self.log.read_text()[-1000:]
+
     def kill(self):
-        self._process.kill()
+        if self._process.poll() is None:
+            os.kill(self._pid, signal.SIGKILL)
         self._process.wait()
         self._process.stdin.close()

@@ -8,10 +8,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.IntStream;
 
 /** The program of ../workers.py for the JVM. An instance is one command. */
 final class Worker {
   private static final Map<String, Client> CLIENTS = new ConcurrentHashMap<>();
+  static volatile byte[] garbage;
 
   private final String[] words;
   private final Client client;
@@ -34,6 +36,7 @@ final class Worker {
       case "wait" -> client.tryAcquireAsync(words[2], LockOptions.EXCLUSIVE.holdMin(time(1)), time(0))
           .thenAccept(lease -> lease.orElseThrow().close())
           .whenComplete((nothing, error) -> say(error == null ? "granted" : "over"));
+      case "busy" -> busy();
       default -> close();
     }
   }
@@ -62,6 +65,17 @@ final class Worker {
     say("told");
     Thread.sleep(time(0).toMillis());
     say("end");
+  }
+
+  /** Fills the common pool, and keeps the garbage collector at work. */
+  private void busy() {
+    long end = System.nanoTime() + time(0).toNanos();
+    IntStream.range(0, 100).parallel().forEach(task -> {
+      while (System.nanoTime() < end) {
+        garbage = new byte[1 << 16];
+      }
+    });
+    say("idle");
   }
 
   private void close() {

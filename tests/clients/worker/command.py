@@ -50,5 +50,8 @@ for verb, who, *rest in map(str.split, sys.stdin):
               str(int(step) / 1000), closes)
     elif verb == "wait":
         start(who, "run", rest[0], *times(wait=rest[1], hold_min=rest[2]), "--", "true")
+    elif verb == "busy":
+        subprocess.run(["timeout", str(int(rest[1]) / 1000), "sh", "-c", "while :; do :; done"], check=False)
+        say(who, "idle")
     else:
         threading.Thread(target=close, args=(who,)).start()

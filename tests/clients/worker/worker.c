@@ -5,9 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { kMillisecondNs = 1000000, kPollUs = 20000, kClientsMax = 256 };
+enum { kMillisecondNs = 1000000, kPollUs = 20000, kClientsMax = 256, kBusyThreads = 2 };
 
 typedef struct {
   char verb[8], who[128], text[128];
@@ -51,6 +52,14 @@ static void answered(void* user, uint64_t operation, int outcome, driftlock_lock
   driftlock_release_start(lock);
 }
 
+static void* compute(void* user) {
+  const Command* command = user;
+  for (const time_t end = time(NULL) + command->numbers[0] / 1000; time(NULL) < end;) {
+  }
+  say(command, "idle");
+  return NULL;
+}
+
 static void obey(Command* command) {
   ENTRY* const known = hsearch((ENTRY){command->who, NULL}, ENTER);
   command->client = known->data;
@@ -69,6 +78,9 @@ static void obey(Command* command) {
                                             .hold_min_ns = command->numbers[1] * kMillisecondNs};
     driftlock_acquire_start(command->client, command->text, strlen(command->text), &options,
                             answered, command);
+  } else if (strcmp(command->verb, "busy") == 0) {
+    pthread_t threads[kBusyThreads];
+    for (int i = 0; i < kBusyThreads; ++i) pthread_create(&threads[i], NULL, compute, command);
   } else {
     pthread_t thread;
     pthread_create(&thread, NULL, strcmp(command->verb, "lead") == 0 ? lead : close_client,

@@ -36,6 +36,13 @@ void lead(const Command& command) {
   command.say("over");
 }
 
+void compute(const Command& command) {
+  using Clock = std::chrono::steady_clock;
+  for (const auto end = Clock::now() + command.time(0); Clock::now() < end;) {
+  }
+  command.say("idle");
+}
+
 }  // namespace
 
 int main() {
@@ -62,6 +69,8 @@ int main() {
                                  [command](std::error_code error, driftlock::held_lock) {
                                    command.say(error ? "over" : "granted");
                                  });
+    } else if (command.verb == "busy") {
+      for (int i = 0; i < 2; ++i) std::thread(compute, command).detach();
     } else {
       std::thread(command.verb == "lead" ? lead : close_client, command).detach();
     }

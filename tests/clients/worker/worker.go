@@ -57,6 +57,18 @@ func (c command) wait() {
 	}
 }
 
+func (c command) busy() {
+	end := time.Now().Add(c.times[0])
+	for i := 0; i < 1000; i++ {
+		go func() {
+			for time.Now().Before(end) {
+			}
+		}()
+	}
+	time.Sleep(c.times[0])
+	fmt.Println(c.who, "idle")
+}
+
 func main() {
 	clients := map[string]*driftlock.Client{}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
@@ -66,7 +78,7 @@ func main() {
 			c.times[i] *= time.Millisecond
 		}
 		if c.client = clients[c.who]; c.verb != "open" {
-			go map[string]func(){"lead": c.lead, "wait": c.wait, "close": c.close}[c.verb]()
+			go map[string]func(){"lead": c.lead, "wait": c.wait, "close": c.close, "busy": c.busy}[c.verb]()
 			continue
 		}
 		client, err := driftlock.Connect(context.Background(), driftlock.Config{

@@ -29,6 +29,11 @@ const commands = {
     console.log(who, await managers.get(who).request(name, { signal: AbortSignal.timeout(limit), holdMin }, () => "granted").catch(() => "over"));
   },
 
+  busy(who, _, time) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, time); // blocks the event loop
+    console.log(who, "idle");
+  },
+
   async close(who) {
     await managers.get(who).close();
     console.log(who, "closed");

@@ -1,6 +1,7 @@
 """The program of ../workers.py for Python. usage: worker.py python|pure-python|asyncio"""
 import asyncio
 import contextlib
+import ctypes
 import os
 import sys
 import threading
@@ -75,8 +76,24 @@ async def wait_async(who, name, limit, hold_min):
         say(who, "over")
 
 
+def compute(end):
+    while time.monotonic() < end:
+        pass
+
+
+def busy(who, _, seconds):
+    """Pure Python cannot renew while a native call keeps the GIL, so there only threads compete for the GIL."""
+    if os.environ["DRIFTLOCK_LIBRARY"] == "none":
+        for _ in range(8):
+            threading.Thread(target=compute, args=(time.monotonic() + seconds,)).start()
+        time.sleep(seconds)
+    else:
+        ctypes.PyDLL(None).sleep(int(seconds))
+    say(who, "idle")
+
+
 def main():
-    calls = {"open": connect, "close": close, "lead": lead, "wait": wait}
+    calls = {"open": connect, "close": close, "lead": lead, "wait": wait, "busy": busy}
     coroutines = {"lead": lead_async, "wait": wait_async} if sys.argv[1] == "asyncio" else {}
     loop = asyncio.new_event_loop()
     threading.Thread(target=loop.run_forever, daemon=True).start()

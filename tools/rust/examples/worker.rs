@@ -1,6 +1,6 @@
 //! The program of tests/clients/workers.py for Rust.
 use driftlock::{Client, Config, Lock, Mode, Result, Wait};
-use std::{collections::HashMap, env, io, io::Write, thread, time::Duration};
+use std::{collections::HashMap, env, io, io::Write, thread, time::Duration, time::Instant};
 
 struct Command(Vec<String>);
 
@@ -46,6 +46,11 @@ impl Command {
                 let client = client.with_hold_min(self.time(1));
                 let lock = client.acquire(&self.0[2], Mode::Exclusive, Wait::For(self.time(0)));
                 self.say(if lock.is_ok() { "granted" } else { "over" });
+            }
+            "busy" => {
+                let end = Instant::now() + self.time(0);
+                while Instant::now() < end {}
+                self.say("idle");
             }
             _ => self.close(client),
         }
