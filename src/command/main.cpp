@@ -55,15 +55,21 @@ void add_common_options(CommandSyntax& line, Settings& settings, std::string& co
 }
 
 // Declaring all commands takes milliseconds. So if `named` is a command, only that one is declared.
-void add_commands(CommandSyntax& line, const std::string& named) {
-  using Row = std::pair<std::string, void (*)(CommandSyntax&)>;
-#define DRIFTLOCK_ROW(name) Row(#name, add_##name##_command),
+void add_commands(CLI::App& app, CommandSyntax& line, const std::string& named) {
+  struct Row {
+    const char* heading;
+    std::string name;
+    void (*add)(CommandSyntax&);
+  };
+#define DRIFTLOCK_ROW(heading, name) Row{heading, #name, add_##name##_command},
   std::array rows{DRIFTLOCK_COMMANDS(DRIFTLOCK_ROW)};
 #undef DRIFTLOCK_ROW
-  for (Row& row : rows) std::ranges::replace(row.first, '_', '-');
-  const bool is_known = std::ranges::count(rows, named, &Row::first) != 0;
-  for (const auto& [name, add] : rows) {
-    if (!is_known || name == named) add(line);
+  for (Row& row : rows) std::ranges::replace(row.name, '_', '-');
+  const bool is_known = std::ranges::count(rows, named, &Row::name) != 0;
+  for (const Row& row : rows) {
+    if (is_known && row.name != named) continue;
+    row.add(line);
+    app.get_subcommand(row.name)->group(row.heading);
   }
 }
 
@@ -146,7 +152,7 @@ int main_with(int argc, char** argv) {
   add_common_options(line, settings, config, namespace_name);
   const bool describes_all = argc > 1 && (std::string_view(argv[1]) == "--complete" ||
                                           std::string_view(argv[1]) == "--manual");
-  add_commands(line, describes_all ? "" : arrange(app, {argv + 1, argv + argc}).subcommand);
+  add_commands(app, line, describes_all ? "" : arrange(app, {argv + 1, argv + argc}).subcommand);
   if (argc > 1 && std::string_view(argv[1]) == "--complete") {  // for the shell's completion
     for (const std::string& word : line.completions({argv + 2, argv + argc}))
       std::puts(word.c_str());

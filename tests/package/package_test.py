@@ -86,7 +86,7 @@ def check_contents(root):
     completed = root.call("bash", "-c", """. /usr/share/bash-completion/completions/driftlock
                           COMP_WORDS=(driftlock '') COMP_CWORD=1; _driftlock; echo "${COMPREPLY[@]}" """)
     listed = {word for word in completed.split() if not word.startswith("-")}
-    helped = root.call("driftlock", "--help").split("Subcommands:")[1].split("Settings come")[0]
+    helped = root.call("driftlock", "--help").split("Settings come")[0]
     known = {line.split()[0] for line in helped.splitlines() if re.match(r"  [a-z]", line)}
     assert listed == known, f"completion knows {listed ^ known} alone or not"
     keys = root.path / "etc/driftlock/keys.toml"
