@@ -90,7 +90,7 @@ std::optional<PeerMessage> message_for(const Member& member, std::span<const std
   if (arrival != Arrival::kFresh && arrival != Arrival::kUnbound) return std::nullopt;
   std::optional<PeerMessage> message = read_peer_message(datagram, member.self().id);
   if (message && arrival == Arrival::kUnbound && message->op != PeerOp::kEnquire)
-    message->op = PeerOp::kNews;
+    message->was_question = std::exchange(message->op, PeerOp::kNews) == PeerOp::kAsk;
   return message;
 }
 

@@ -98,7 +98,8 @@ bool Admission::has_peer_elsewhere() {
   context_.notes.kept_out(
       "this node does not join: node " + id +
           " serves by another etcd, and both would grant the same locks. Give all nodes the same "
-          "cluster.etcd_endpoints. If node " +
+          "cluster.etcd_endpoints, or restart driftlock-etcd here if the cluster has its own etcd. "
+          "If node " +
           id + " is stopped for good, run `driftlock cluster remove " + id + "` here",
       true);
   return true;

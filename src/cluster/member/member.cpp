@@ -119,7 +119,7 @@ void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer
   if (answer.succeeded && joins) {
     context_.phase = MemberPhase::kMember;
     context_.past.skips_epochs = false;
-    view_.told_renewals().clear();
+    view_.told_renewals().joined(now.state == ClockState::kLost ? kNever : now.tai.latest);
     context_.time.forget(context_.self.id);  // the predecessor
     context_.notes.joined();
   }

@@ -65,9 +65,13 @@ void Promises::ask_peers(const ClockReading& now) {
   }
 }
 
+// A node that asks for promises without a record here may serve by another coordinator. The news
+// show it that this node does not use that coordinator.
 std::optional<PeerMessage> Promises::news_for(const PeerMessage& message) const {
   const bool knows = context_.is_member() || context_.phase == MemberPhase::kPutBack;
-  if (message.op != PeerOp::kEnquire || !knows) return std::nullopt;
+  const bool asks = message.op == PeerOp::kAsk || message.was_question;
+  const bool is_stranger = asks && !peers_.contains(message.from);
+  if (!knows || (message.op != PeerOp::kEnquire && !is_stranger)) return std::nullopt;
   return news_to(message.from);
 }
 
@@ -114,7 +118,11 @@ void Promises::received(const PeerMessage& message) {
   }
   quorum_.heard(message.from, message.highest_epoch);
   vouching_.heard(message, now);
-  if (!context_.is_member()) view_.told_renewals().heard(message);
+  if (context_.is_member()) {
+    view_.told_renewals().heard_as_member(message);
+  } else {
+    view_.told_renewals().heard(message);
+  }
   const auto found = peers_.find(message.from);
   if (found == peers_.end()) {
     past_.unrecorded_horizon_ns = std::max(past_.unrecorded_horizon_ns, message.horizon_tai_ns);

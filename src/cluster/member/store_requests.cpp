@@ -42,8 +42,8 @@ CoordinatorRequest& StoreRequests::ask(Purpose purpose, const ClockReading& now)
   open.known = {{keys_.map(), revisions_.map},
                 {keys_.node(self_.id), revisions_.self},
                 {identity, revisions_.identity}};
-  const bool believes_peers =
-      context_.phase == MemberPhase::kJoining && !context_.past.restore_is_waited_out;
+  const bool believes_peers = context_.is_member() || (context_.phase == MemberPhase::kJoining &&
+                                                       !context_.past.restore_is_waited_out);
   for (const auto& [id, peer] : view_.peers()) {
     const std::int64_t told = believes_peers ? view_.told_renewals().revision_of(id) : 0;
     open.known.push_back({keys_.node(id), std::max(peer.mod_revision, told)});

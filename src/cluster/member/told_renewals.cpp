@@ -15,6 +15,10 @@ void ToldRenewals::heard(const PeerMessage& news) {
   told.renewed_at_ns = saturating_add(news.renewed_at_ns, -news.spread_ns);
 }
 
+void ToldRenewals::heard_as_member(const PeerMessage& news) {
+  if (saturating_add(news.renewed_at_ns, -news.spread_ns) > joined_at_ns_) heard(news);
+}
+
 std::int64_t ToldRenewals::revision_of(NodeId node) const {
   const auto found = told_.find(node);
   return found == told_.end() ? 0 : found->second.revision;

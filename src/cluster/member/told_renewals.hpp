@@ -1,5 +1,5 @@
-// ToldRenewals: the renewals that peers say their coordinator has confirmed, while this node waits
-// to join. Owned by the StoreView. docs/ownership.md, "Two coordinators".
+// ToldRenewals: the renewals that peers say their coordinator has confirmed. Owned by the
+// StoreView. docs/ownership.md, "Two coordinators".
 //
 // A node that is pointed at another etcd sees just what it sees after a restore: an empty or an old
 // state. Only its peers can tell the difference, because their renewals go on.
@@ -22,7 +22,13 @@ namespace driftlock::cluster {
 class ToldRenewals {
  public:
   void heard(const PeerMessage& news);
-  void clear() { told_.clear(); }
+  // A member's coordinator shows every renewal that is newer than its join. Older news may be
+  // from a state that a restore has erased.
+  void heard_as_member(const PeerMessage& news);
+  void joined(Nanoseconds at_ns) {
+    told_.clear();
+    joined_at_ns_ = at_ns;
+  }
 
   [[nodiscard]] bool has_told(NodeId node) const { return told_.contains(node); }
   // The coordinator has that node's record in this revision or a later one; 0: nothing was told.
@@ -46,6 +52,7 @@ class ToldRenewals {
   };
 
   std::map<NodeId, Told> told_;
+  Nanoseconds joined_at_ns_ = kNever;
 };
 
 }  // namespace driftlock::cluster

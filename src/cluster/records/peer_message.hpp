@@ -58,6 +58,7 @@ struct PeerMessage {
   std::uint64_t mark = 0;
   std::uint64_t repeated_mark = 0;
   Nanoseconds spread_ns = 0;  // not sent: the receiver's times above may be late by this much
+  bool was_question = false;  // not sent: a kAsk that may be a replay, and so counts as kNews
 };
 
 inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);

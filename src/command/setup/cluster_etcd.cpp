@@ -82,7 +82,7 @@ class MemberStart {
     const bool has_data = etcd_.has_data();
     if (unlink(alone_file_.c_str()) == 0 && has_data) return EtcdFlags{"--force-new-cluster"};
     const EtcdFlags resume{"--initial-cluster-state=existing"};
-    const Result<EtcdMembers> members = membership_.list(others_);
+    const Result<EtcdMembers> members = list_members();
     if (!members.ok()) return has_data ? resume : found(members.error());
     const auto own = std::ranges::find(members.value(), etcd_.peer_url(), &EtcdMember::peer_url);
     if (own == members->end()) return join(members.value());
@@ -94,6 +94,23 @@ class MemberStart {
   }
 
  private:
+  // After a recovery from the loss of the majority, the lost members still list each other. So a
+  // list without this member counts more than the others.
+  [[nodiscard]] Result<EtcdMembers> list_members() {
+    Result<EtcdMembers> first = membership_.list(others_);
+    if (!first.ok() || !etcd_.has_data()) return first;
+    const auto lacks_this = [this](const Result<EtcdMembers>& members) {
+      return members.ok() &&
+             std::ranges::count(members.value(), etcd_.peer_url(), &EtcdMember::peer_url) == 0;
+    };
+    if (lacks_this(first)) return first;
+    for (const std::string& other : others_) {
+      if (Result<EtcdMembers> members = membership_.list({other}); lacks_this(members))
+        return members;
+    }
+    return membership_.list(others_);
+  }
+
   [[nodiscard]] Result<EtcdFlags> found(const Error& silence) const {
     const std::vector<std::string> founders = etcd_.founders();
     if (founders.empty()) return silence;

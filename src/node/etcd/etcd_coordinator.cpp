@@ -64,7 +64,8 @@ std::string trouble_of(const HttpResponse& response, bool grpc) {
   if (response.grpc_status == "0" && response.failure.empty()) return "";
   if (!response.grpc_message.empty()) return printable(response.grpc_message);
   if (!response.failure.empty()) return response.failure;
-  return response.status == 200 && !grpc ? "" : etcd_refusal(response.status, response.body);
+  if (response.status != 200) return etcd_refusal(response.status, response.body);
+  return grpc ? "etcd has ended the call without a result" : "";
 }
 
 std::string with_advice(const std::string& trouble, bool is_own) {

@@ -40,7 +40,8 @@ bool OwnEtcd::has_data() const {
 Result<std::vector<std::string>> OwnEtcd::endpoints(std::vector<std::string> configured) const {
   std::vector<std::string> known{client_url()};
   std::ifstream remembered(endpoints_file());
-  for (std::string url; remembered >> url;) known.push_back(url);
+  const std::vector<std::string> members{std::istream_iterator<std::string>(remembered), {}};
+  known.insert(known.end(), members.begin(), members.end());
   for (const std::string& founder : founders()) {
     if (founder.starts_with(name() + "=") && founder != name() + "=" + peer_url() && !has_data())
       return Error{founders_file() + " has " + founder + ", but this node is at " + peer_url() +
@@ -53,6 +54,9 @@ Result<std::vector<std::string>> OwnEtcd::endpoints(std::vector<std::string> con
     if (url.starts_with("https://") && std::ranges::count(configured, url) == 0)
       configured.push_back(url);
   }
+  // A removed member may run again, with a majority of its own. It comes last.
+  std::ranges::stable_partition(
+      configured, [&](const std::string& url) { return std::ranges::count(members, url) != 0; });
   return configured;
 }
 

@@ -71,5 +71,58 @@ TEST_P(TwoStores, ANodeThatIsPointedBackJoinsAgain) {
   EXPECT_EQ(world_.member(1).counters().put_backs, 0U);
 }
 
+// Two machines are lost, with the majority of the coordinator. The first node goes on without
+// them. Then both return, and so does their coordinator. The parameter is a count of the survivor's
+// restarts, so that its map is older than theirs, as old, or newer.
+class LostMachines : public testing::TestWithParam<int> {
+ protected:
+  LostMachines() {
+    world_.run(3 * kSecond);
+    world_.node(1).running = world_.node(2).running = false;
+    world_.set_other_store(world_.save_store());
+    world_.run(3 * kSecond);
+    for (const NodeId lost : {NodeId{2}, NodeId{3}}) world_.member(0).remove(lost);
+    world_.run(6 * kSecond);
+    for (int restart = 0; restart < GetParam(); ++restart) {
+      world_.start(0);
+      world_.run(300 * kMillisecond);
+    }
+    world_.run(3 * kSecond);
+    EXPECT_EQ(world_.served(0), kSlotCount) << world_.describe();
+  }
+
+  void bring_back() {
+    for (const std::size_t node : {1U, 2U}) {
+      world_.node(node).uses_other_store = true;
+      world_.start(node);
+    }
+    world_.run(12 * kSecond);
+  }
+  void expect_only_the_survivor() {
+    EXPECT_EQ(world_.served(0), kSlotCount) << world_.describe();
+    EXPECT_FALSE(world_.member(1).is_member() || world_.member(2).is_member()) << world_.describe();
+  }
+
+  ClusterWorld world_{3};
+};
+
+INSTANTIATE_TEST_SUITE_P(Each, LostMachines, testing::Range(0, 6));
+
+TEST_P(LostMachines, ServeNothingIfTheyHearTheSurvivor) {
+  bring_back();
+  expect_only_the_survivor();
+  EXPECT_EQ(world_.member(0).counters().put_backs, 0U);
+}
+
+TEST_P(LostMachines, StopServingOnceTheyHearTheSurvivor) {
+  world_.may_be_split = true;
+  world_.node(0).reaches_peers = false;
+  bring_back();
+  ASSERT_EQ(world_.served_by_all(), 2 * kSlotCount) << world_.describe();
+  world_.node(0).reaches_peers = true;
+  world_.run(10 * kSecond);
+  expect_only_the_survivor();
+}
+
 }  // namespace cluster_two_stores_test
 }  // namespace driftlock::test

@@ -163,6 +163,7 @@ class ClusterWorld {
   double store_fails = 0;  // of answers; the request may have been applied
   double peer_loss = 0;
   bool store_up = true;
+  bool may_be_split = false;  // nothing is checked
   HandOver hand_over = HandOver::kWithLocks;
 
  private:
@@ -203,7 +204,7 @@ class ClusterWorld {
     turn_store();
     deliver();
     for (std::size_t i = 0; i < nodes_.size(); ++i) turn_node(i);
-    check();
+    if (!may_be_split) check();
   }
 
   void turn_store() {
