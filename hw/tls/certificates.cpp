@@ -61,11 +61,23 @@ class X509Identity {
   }
   void read_key(const std::string& pem) { read(&X509::gnutls_x509_privkey_import, key_, pem); }
 
+  void generate_key() {
+    call(&X509::gnutls_x509_privkey_generate, key_, GNUTLS_PK_ECDSA, 256U, 0U);
+  }
+
+  // An Ed25519 key is its seed, here in the PKCS #8 of RFC 8410.
+  void derive_key(const AuthoritySeed& seed) {
+    std::vector<unsigned char> der{0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06,
+                                   0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20};
+    for (const std::uint8_t byte : seed) der.push_back(byte);
+    const gnutls_datum_t bytes{der.data(), static_cast<unsigned>(der.size())};
+    call(&X509::gnutls_x509_privkey_import, key_, &bytes, GNUTLS_X509_FMT_DER);
+  }
+
   // The certificate is valid since 1970, so a machine whose clock is behind accepts it.
-  void generate(const char* subject, std::time_t expiry) {
+  void describe(const char* subject, std::time_t expiry) {
     std::array<std::uint8_t, 16> serial{1};  // a positive number
     randombytes_buf(&serial[1], serial.size() - 1);
-    call(&X509::gnutls_x509_privkey_generate, key_, GNUTLS_PK_ECDSA, 256U, 0U);
     call(&X509::gnutls_x509_crt_set_version, certificate_, 3U);
     call(&X509::gnutls_x509_crt_set_serial, certificate_, serial.data(), serial.size());
     call(&X509::gnutls_x509_crt_set_dn, certificate_, subject, nullptr);
@@ -96,7 +108,7 @@ class X509Identity {
   [[nodiscard]] Result<std::string> signed_by(const X509Identity& issuer) {
     if (!issuer.failure_.empty()) return Error{issuer.failure_};
     call(&X509::gnutls_x509_crt_sign2, certificate_, issuer.certificate_, issuer.key_,
-         GNUTLS_DIG_SHA256, 0U);
+         GNUTLS_DIG_UNKNOWN, 0U);  // the digest that fits the key
     const Result<std::string> head = certificate();
     const Result<std::string> key = write(&X509::gnutls_x509_privkey_export, key_);
     if (!key.ok()) return key.error();
@@ -142,13 +154,24 @@ class X509Identity {
   std::string failure_;
 };
 
+Result<std::string> sign_as_authority(X509Identity& authority) {
+  authority.describe("O=driftlock,CN=authority", kNoExpiry);
+  authority.allow_signing();
+  return authority.signed_by(authority);
+}
+
 }  // namespace
 
 Result<std::string> make_authority() {
   X509Identity authority;
-  authority.generate("O=driftlock,CN=authority", kNoExpiry);
-  authority.allow_signing();
-  return authority.signed_by(authority);
+  authority.generate_key();
+  return sign_as_authority(authority);
+}
+
+Result<std::string> make_authority(const AuthoritySeed& seed) {
+  X509Identity authority;
+  authority.derive_key(seed);
+  return sign_as_authority(authority);
 }
 
 Result<std::string> issue_identity(const std::string& authority,
@@ -157,7 +180,8 @@ Result<std::string> issue_identity(const std::string& authority,
   issuer.read_certificate(authority);
   issuer.read_key(authority);
   X509Identity issued;
-  issued.generate("O=driftlock,OU=node", expiry);  // etcd's gateway may refuse a common name
+  issued.generate_key();
+  issued.describe("O=driftlock,OU=node", expiry);  // etcd's gateway may refuse a common name
   issued.allow_connections(addresses);
   return issued.signed_by(issuer);
 }

@@ -2,6 +2,7 @@
 // Any thread.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <ctime>
 #include <string>
@@ -13,6 +14,10 @@ namespace driftlock {
 
 // A new identity that signs certificates. It does not expire.
 [[nodiscard]] Result<std::string> make_authority();
+// The same, with a key that follows from the seed. Identities from one seed accept each other's
+// certificates.
+using AuthoritySeed = std::array<std::uint8_t, 32>;
+[[nodiscard]] Result<std::string> make_authority(const AuthoritySeed& seed);
 // A new identity for a server and a client at these IP addresses.
 [[nodiscard]] Result<std::string> issue_identity(const std::string& authority,
                                                  const std::vector<std::string>& addresses,

@@ -25,7 +25,7 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       sender_(Duration(options.member.term_default_ns)),
       roster_(member_, engines_.rosters()),
       standby_(member_),
-      kept_writer_(member_, engines_, options.store, options.kept_alone),
+      kept_writer_(member_, engines_, options.store, options.kept_alone, options.kept_at_stop),
       kept_loader_(member_, engines_, kept_writer_, options.slicing.kept_page) {
   set_serve_until(kLongAgo);
   engines_.set_lease_horizon(kLongAgo);

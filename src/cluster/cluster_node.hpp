@@ -58,7 +58,8 @@ struct ClusterNodeOptions {
   Slicing slicing{};
   // False: the node compares no clocks, and keeps its slots whatever its clients and its disk do.
   bool has_safeguards = true;
-  std::vector<std::string> kept_alone{};  // records of the kept locks from the node's time alone
+  std::vector<std::string> kept_alone{};    // records of the kept locks from the node's time alone
+  std::vector<std::string> kept_at_stop{};  // and of those that its last incarnation had
   StoreTraits store{};
 };
 

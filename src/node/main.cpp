@@ -29,6 +29,8 @@ struct CommandLine {
   std::string check;
   std::optional<std::string> restore;
   std::uint16_t as_node = 0;
+  std::vector<std::string> moves;
+  bool is_copy = false;
   bool print = false;
   bool markdown = false;
 };
@@ -67,9 +69,9 @@ int check_config(const CommandLine& line) {
 }
 
 int restore(const CommandLine& line) {
-  const Result<std::string> restored =
-      restore_node({*line.restore, line.config.empty() ? kDefaultConfig : line.config,
-                    line.assignments, line.as_node, unix_now_ns()});
+  const Result<std::string> restored = restore_node(
+      {*line.restore, line.config.empty() ? kDefaultConfig : line.config, line.assignments,
+       line.as_node, line.moves, line.is_copy, unix_now_ns(), check_addresses});
   if (!restored.ok()) return complain({"not restored: " + restored.error().message});
   std::fputs(restored->c_str(), stdout);
   return 0;
@@ -230,6 +232,13 @@ int main(int argc, char** argv) {
                  "also write the configuration of the node with this id; a single node is 1")
       ->check(CLI::Range(1, 65535))
       ->needs("--restore");
+  app.add_option("--address", line.moves,
+                 "OLD=NEW: a machine has another address now; repeat it for each such machine")
+      ->allow_extra_args(false)
+      ->needs("--as-node");
+  app.add_flag("--copy", line.is_copy,
+               "restore a copy for a drill, which cannot reach the original service")
+      ->needs("--as-node");
   app.set_version_flag("--version", std::string("driftlockd ") + driftlock::version());
   app.footer("Options (section.key = default, and what is allowed):\n\n" +
              driftlock::options_help());

@@ -23,7 +23,6 @@
 #include "src/node/config/port_device.hpp"
 #include "src/node/lcore/port_check.hpp"
 #include "src/node/log/log.hpp"
-#include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 #include "src/node/threads/clock_sources.hpp"
 
@@ -103,9 +102,7 @@ Status Node::open_parts() {
   if (!life.ok()) return life.error();
   life_ = std::move(life).value();
   settings_.store_again();
-  Result<cluster::KeptContent> kept = read_kept_file(life_->directory());
-  if (!kept.ok()) return kept.error();
-  kept_before_ = std::move(kept).value();
+  if (const Status read = read_kept(); !read.ok()) return read;
   const Status clock = open_clock();
   if (!clock.ok()) return clock;
   const Status made = make_lcores();
@@ -148,9 +145,7 @@ void Node::record_peers() {
   if (!cluster_) return;
   const ClusterReport report = cluster_->report();
   former_peers_.record(report);
-  if (kept_before_.records.empty() || !report.serving || report.brings_kept) return;
-  remove_kept_file(life_->directory());  // etcd has them now
-  kept_before_ = {};
+  if (report.serving && !report.brings_kept) forget_kept();
 }
 
 Status Node::check_past() {
@@ -381,6 +376,7 @@ Node::~Node() {
   // Its turns look at the shard and at what gossip found.
   if (clock_) clock_->stop();
   if (serving_) record_end();
+  if (serving_ && cluster_) leave_kept();
 }
 
 // In an orderly end the sessions themselves tell how long leases may still run.

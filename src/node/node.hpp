@@ -87,6 +87,9 @@ class Node {
   [[nodiscard]] Status open_doors();
   void tell_of_leases_before() const;
   void record_end() const;
+  [[nodiscard]] Status read_kept();
+  void forget_kept();
+  void leave_kept() const;
   void read_left_holds();
   void leave_holds(const LeaseHorizon& last, const ClockReading& now) const;
   [[nodiscard]] NodeView view();
@@ -109,6 +112,7 @@ class Node {
   std::unique_ptr<PortSteering> steering_;  // null: the port is not AF_XDP, or the probe does it
   std::unique_ptr<HorizonThread> horizon_;
   cluster::KeptContent kept_before_;       // until the store has it
+  std::vector<std::string> kept_at_stop_;  // likewise; see left_kept.hpp
   std::unique_ptr<SingleThread> single_;   // null in a cluster
   std::vector<ClusterKeys> cluster_keys_;  // at the start; none: the node is alone
   std::uint64_t start_ = 0;                // random: names this incarnation

@@ -116,6 +116,7 @@ Status Node::open_cluster() {
        .may_be_outdated = life_->may_be_outdated(),
        .keys = cluster_keys_,
        .kept_alone = kept_before_.records,
+       .kept_at_stop = kept_at_stop_,
        .lcores = lcores_,
        .now = [this] { return clock_->now(); },
        .disk_horizon = [this] { return horizon_->on_disk(); },

@@ -43,7 +43,7 @@ struct Obstacles {
 };
 
 void check_device(const Options::Port& port, Obstacles& found) {
-  if (port.kind == "socket") return found.need_address("port.address", port.address);
+  if (port.kind == "socket") return;
   found.need(has_dpdk(), "port.kind: this driftlockd was built without DPDK");
   const PortDevice device(port);
   if (device.is_af_xdp() || device.is_af_packet())
@@ -73,16 +73,13 @@ void check_udp_ports(const Options& options, Obstacles& found) {
           address.with_port(static_cast<std::uint16_t>(options.port.udp_port + i)));
   }
   if (options.cluster.coordinator == "etcd") use("cluster.peer_port", peer_address(options));
-  if (HostPort gossip; parse_host_port(options.gossip.address, gossip)) {
-    found.need_address("gossip.address", gossip.host);
+  if (HostPort gossip; parse_host_port(options.gossip.address, gossip))
     use("gossip.address", parse_addresses(gossip.host).front().with_port(gossip.port));
-  }
 }
 
 void check_cluster(const Options& options, Obstacles& found) {
   found.need_ok("", load_cluster_keys(options.cluster.key_file));
   found.need_ok("", etcd_options(options.cluster));
-  found.need_address("cluster.peer_address", options.cluster.peer_address);
   SocketAddress peer = peer_address(options).with_port(0);
   found.need(
       options.port.kind != "dpdk" || !options.cluster.peer_address.empty() || listen_udp(peer).ok(),
@@ -92,8 +89,21 @@ void check_cluster(const Options& options, Obstacles& found) {
 
 }  // namespace
 
-std::vector<std::string> check_start(const Options& options) {
+std::vector<std::string> check_addresses(const Options& options) {
   Obstacles found;
+  if (options.port.kind == "socket") found.need_address("port.address", options.port.address);
+  if (options.cluster.coordinator == "etcd")
+    found.need_address("cluster.peer_address", options.cluster.peer_address);
+  for (const auto& [option, value] : {std::pair{"gossip.address", options.gossip.address},
+                                      {"metrics.address", options.metrics.address},
+                                      {"admin.address", options.admin.address}}) {
+    if (HostPort named; parse_host_port(value, named)) found.need_address(option, named.host);
+  }
+  return found.messages;
+}
+
+std::vector<std::string> check_start(const Options& options) {
+  Obstacles found{check_addresses(options)};
   found.need_ok("", load_clients(options));
   check_device(options.port, found);
   check_udp_ports(options, found);
@@ -103,10 +113,6 @@ std::vector<std::string> check_start(const Options& options) {
     found.need_ok("gossip.key_file: ", load_shared_keys(options.gossip.key_file));
     found.need_ok("gossip.peers: ", parse_peers(options.gossip.peers));
   }
-  if (HostPort metrics; parse_host_port(options.metrics.address, metrics))
-    found.need_address("metrics.address", metrics.host);
-  if (HostPort admin; parse_host_port(options.admin.address, admin))
-    found.need_address("admin.address", admin.host);
   // The port itself makes the interface of a TAP device.
   if (!options.probe.interface.empty() && !options.port.device.starts_with("net_tap"))
     found.need_interface("probe.interface", options.probe.interface);

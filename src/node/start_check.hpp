@@ -11,5 +11,7 @@ namespace driftlock {
 
 // One message for each obstacle, which names the option.
 [[nodiscard]] std::vector<std::string> check_start(const Options& options);
+// Only the addresses that this machine lacks.
+[[nodiscard]] std::vector<std::string> check_addresses(const Options& options);
 
 }  // namespace driftlock

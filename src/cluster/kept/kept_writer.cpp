@@ -16,14 +16,19 @@ constexpr double kScarceWritesPerSecond = 10;  // of one namespace at this node
 }  // namespace
 
 KeptWriter::KeptWriter(Member& member, const Engines& engines, const StoreTraits& store,
-                       std::span<const std::string> brought)
+                       std::span<const std::string> brought, std::vector<std::string> at_stop)
     : member_(member),
       engines_(engines),
       store_(store),
       keys_{member.options().prefix},
-      changes_seen_(engines.all().size()),
-      has_brought_(!brought.empty()) {
-  for (const std::string& record : brought) {
+      at_stop_(std::move(at_stop)),
+      changes_seen_(engines.all().size()) {
+  bring(brought);
+}
+
+void KeptWriter::bring(std::span<const std::string> records) {
+  has_brought_ = has_brought_ || !records.empty();
+  for (const std::string& record : records) {
     StoredHold hold = decode_stored_hold(record).value();
     hold.resume_ns = 0;  // the cluster may have granted the lock meanwhile
     unwritten_[{hold.namespace_id, hold.token}] = {.slot = slot_of(hold.name()),
@@ -40,6 +45,8 @@ bool KeptWriter::is_void(const Unwritten& change) const {
 }
 
 void KeptWriter::follow_member() {
+  if (must_bring_from_stop()) bring(std::exchange(at_stop_, {}));
+  if (member_.is_member()) at_stop_.clear();
   if (std::exchange(put_backs_, member_.counters().put_backs) != member_.counters().put_backs) {
     DRIFTLOCK_MARK("kept-over-a-restore", member_.map().has_kept);
     for (auto& [key, change] : unwritten_) change.is_brought = has_brought_ = true;

@@ -43,9 +43,10 @@ class KeptWriter {
     bool may_be_stored = true;  // false: the coordinator has certainly no record with this token
   };
 
-  // `brought`: records in the form of kept_record.hpp.
+  // Both lists have records in the form of kept_record.hpp. Those `at_stop` are brought only if the
+  // node finds the coordinator restored or replaced before it joins.
   KeptWriter(Member& member, const Engines& engines, const StoreTraits& store,
-             std::span<const std::string> brought);
+             std::span<const std::string> brought, std::vector<std::string> at_stop = {});
 
   // Call it after the engines have their duties under the member's map.
   [[nodiscard]] std::optional<CoordinatorRequest> step(StoreRoom room, const ClockReading& now);
@@ -54,7 +55,9 @@ class KeptWriter {
   [[nodiscard]] const std::map<Key, Unwritten>& unwritten() const { return unwritten_; }
   [[nodiscard]] bool has_brought() const { return has_brought_; }
   // Whether other nodes should wait for those records.
-  [[nodiscard]] bool is_bringing() const { return has_brought_ && gets_on_; }
+  [[nodiscard]] bool is_bringing() const {
+    return (has_brought_ && gets_on_) || must_bring_from_stop();
+  }
   [[nodiscard]] const StoreTraits& store() const { return store_; }
   [[nodiscard]] wire::Obstacle obstacle() const { return obstacle_; }
 
@@ -68,6 +71,10 @@ class KeptWriter {
     TokenBucket scarce_writes;
   };
 
+  [[nodiscard]] bool must_bring_from_stop() const {
+    return !at_stop_.empty() && member_.counters().put_backs != 0;
+  }
+  void bring(std::span<const std::string> records);
   void follow_member();
   void follow_clock();
   void take_changes(std::size_t lcore, const ClockReading& now);
@@ -83,6 +90,7 @@ class KeptWriter {
   const Engines& engines_;
   const StoreTraits store_;
   const StoreKeys keys_;
+  std::vector<std::string> at_stop_;
   std::map<Key, Unwritten> unwritten_;
   std::map<std::uint16_t, Tenant> tenants_;
   std::vector<std::uint64_t> changes_seen_;  // by lcore

@@ -8,6 +8,7 @@
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/etcd/etcd_json.hpp"
 #include "src/node/settings/backup.hpp"
+#include "src/node/settings/relocation.hpp"
 #include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 
@@ -18,20 +19,6 @@ using nlohmann::json;
 
 constexpr const char* kEtcdLacksKept =
     "the nodes are writing their kept locks back to etcd; try again";
-
-std::string configuration_of(const Options& options) {
-  const Options defaults = default_options();
-  std::string file = "# Written by `driftlockd --restore`. All options: driftlockd --help\n";
-  for (const OptionSection& section : option_sections()) {
-    std::string lines;
-    for (const OptionRow& row : option_rows()) {
-      if (row.section() == section.name && value_text(options, row) != value_text(defaults, row))
-        lines += std::string(row.key()) + " = " + value_text(options, row) + "\n";
-    }
-    if (!lines.empty()) file += "\n[" + std::string(section.name) + "]\n" + lines;
-  }
-  return file;
-}
 
 // The kept thread may write the file during a read, which then fails.
 Status add_single_node(const NodeView& view, Backup& backup) {

@@ -1,19 +1,17 @@
 #include "src/node/settings/restore.hpp"
 
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <filesystem>
 
-#include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
 #include "src/base/time_text.hpp"
-#include "src/cluster/kept/kept_record.hpp"
 #include "src/node/etcd/own_etcd.hpp"
 #include "src/node/settings/backup.hpp"
 #include "src/node/settings/cluster_keyring.hpp"
 #include "src/node/settings/node_settings.hpp"
+#include "src/node/settings/relocation.hpp"
 #include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 
@@ -29,13 +27,6 @@ Result<Options> options_in_file(const std::string& path) {
   return options;
 }
 
-Result<Options> options_in_backup(const std::string& text) {
-  const Descriptor file(memfd_create("configuration", MFD_CLOEXEC));
-  if (write(file.get(), text.data(), text.size()) != std::ssize(text))
-    return errno_error("cannot read the backup's configuration");
-  return options_in_file("/proc/self/fd/" + std::to_string(file.get()));
-}
-
 // Refuses a configuration under which the keys, rules or locks would mean something else.
 Result<Options> options_for_restore(const RestoreOrder& order, const Backup& backup) {
   std::string remedy =
@@ -44,7 +35,7 @@ Result<Options> options_for_restore(const RestoreOrder& order, const Backup& bac
   const auto chosen = order.as_node == 0 ? backup.configurations.begin()
                                          : backup.configurations.find(order.as_node);
   if (chosen == backup.configurations.end()) return Error{"the backup has no such node" + remedy};
-  const Result<Options> saved = options_in_backup(chosen->second);
+  const Result<Options> saved = options_in(chosen->second);
   if (!saved.ok()) return saved.error();
   Result<Options> own = order.as_node == 0 ? options_in_file(order.configuration) : saved;
   if (!own.ok()) return Error{own.error().message + remedy};
@@ -62,6 +53,16 @@ Result<Options> options_for_restore(const RestoreOrder& order, const Backup& bac
   return own;
 }
 
+// The backup with the addresses, options and secrets that the order asks for.
+Result<Backup> backup_as_ordered(const RestoreOrder& order, const Backup& saved) {
+  if (const auto fitting = options_for_restore(order, saved); !fitting.ok()) return fitting.error();
+  if (order.as_node == 0) return saved;
+  Result<Backup> backup = relocated(saved, order.moves);
+  if (backup.ok()) backup = reconfigured(std::move(backup).value(), order.assignments);
+  if (backup.ok() && order.is_copy) backup = copy_for_drill(std::move(backup).value(), saved);
+  return backup;
+}
+
 // Writes the node's files. The node's user is the owner of its state directory.
 class Restorer {
  public:
@@ -74,7 +75,8 @@ class Restorer {
     if (!life.ok()) return life.error();
     Status status = life.value()->go_on_above(backup_.epoch_for_restore(unix_ns),
                                               backup_.tokens_end_for_restore());
-    if (status.ok()) status = merge_kept();
+    // A node of a cluster takes these records to etcd, like one that was alone before.
+    if (status.ok()) status = merge_into_kept_file(directory_, backup_.kept);
     if (status.ok()) status = merge_settings();
     if (status.ok()) status = merge_rotated_keys();
     if (status.ok()) status = prepare_etcd();
@@ -121,29 +123,6 @@ class Restorer {
     return errno_error("cannot give " + path + " to the owner of " + directory_);
   }
 
-  // A node of a cluster takes these records to etcd, like one that was alone before.
-  [[nodiscard]] Status merge_kept() const {
-    Result<cluster::KeptContent> content = read_kept_file(directory_);
-    if (!content.ok()) return content.error();
-    if (backup_.kept.empty()) return done();
-    std::map<std::uint64_t, std::string> by_token;
-    for (const auto* records : {&std::as_const(content->records), &backup_.kept}) {
-      for (const std::string& record : *records) {
-        const StoredHold hold = cluster::decode_stored_hold(record).value();
-        const auto [known, is_new] = by_token.try_emplace(hold.token, record);
-        if (!is_new && cluster::decode_stored_hold(known->second)->until_ns < hold.until_ns)
-          known->second = record;
-      }
-    }
-    cluster::KeptContent merged;
-    for (const auto& [token, record] : by_token) {
-      StoredHold hold = cluster::decode_stored_hold(record).value();
-      hold.resume_ns = 0;  // the lock may have had other holders since the backup
-      merged.records.push_back(cluster::encode(hold));
-    }
-    return write_kept_file(directory_, cluster::encode(merged));
-  }
-
   [[nodiscard]] Status merge_settings() {
     const std::string path = directory_ + "/" + NodeSettings::kFileName;
     const Result<std::optional<std::string>> text = read_file_if_any(path);
@@ -176,7 +155,7 @@ class Restorer {
     std::string founders;
     std::size_t count = 0;
     for (const auto& [node, text] : backup_.configurations) {
-      const Result<Options> saved = options_in_backup(text);
+      const Result<Options> saved = options_in(text);
       if (!saved.ok()) return saved.error();
       if (++count <= OwnEtcd::kMembersMax) founders += OwnEtcd(saved->cluster).founders_line();
     }
@@ -198,11 +177,20 @@ class Restorer {
 Result<std::string> restore_node(const RestoreOrder& order) {
   const Result<std::optional<std::string>> bytes = read_file_if_any(order.backup);
   if (!bytes.ok()) return bytes.error();
-  const Result<Backup> backup =
+  const Result<Backup> saved =
       bytes.value() ? Backup::decode(*bytes.value()) : Error{"there is no such file"};
-  if (!backup.ok()) return Error{order.backup + ": " + backup.error().message};
-  const Result<Options> options = options_for_restore(order, backup.value());
+  if (!saved.ok()) return Error{order.backup + ": " + saved.error().message};
+  const Result<Backup> backup = backup_as_ordered(order, saved.value());
+  if (!backup.ok()) return backup.error();
+  const Result<Options> options = order.as_node == 0
+                                      ? options_for_restore(order, backup.value())
+                                      : options_in(backup->configurations.at(order.as_node));
   if (!options.ok()) return options.error();
+  std::string warnings;
+  for (const std::string& wrong : order.check_addresses(options.value())) {
+    if (!order.moves.empty()) return Error{wrong + ". Correct --as-node or --address"};
+    warnings += "warning: " + wrong + ". Restore again with --address OLD=NEW\n";
+  }
   Restorer restorer(options.value(), backup.value());
   Status status = restorer.restore(order.unix_ns);
   if (status.ok() && order.as_node != 0) {
@@ -211,7 +199,7 @@ Result<std::string> restore_node(const RestoreOrder& order) {
                           has_password ? 0600 : 0644);
   }
   if (!status.ok()) return status.error();
-  return restorer.lines() + "restored " +
+  return restorer.lines() + warnings + "restored " +
          (backup->cluster_key.empty() ? "a single node"
                                       : "a node of cluster " + options->cluster.name) +
          " into " + options->node.state_directory + ", with " +

@@ -9,6 +9,7 @@
 
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
+#include "src/node/config/options.hpp"
 
 namespace driftlock {
 
@@ -17,7 +18,11 @@ struct RestoreOrder {
   std::string configuration;
   std::vector<std::string> assignments;  // of --set
   std::uint16_t as_node = 0;             // whose configuration to write; 0: the file stays
+  std::vector<std::string> moves;        // of --address
+  bool is_copy = false;
   Nanoseconds unix_ns = 0;
+  // Returns a message for each address in the options that this machine lacks.
+  std::vector<std::string> (*check_addresses)(const Options&) = nullptr;
 };
 
 // Returns what was done, as lines for the operator.

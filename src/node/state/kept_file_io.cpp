@@ -3,19 +3,17 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <map>
+
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
+#include "src/cluster/kept/kept_record.hpp"
 #include "src/node/state/state_file.hpp"
 
 namespace driftlock {
-namespace {
 
-constexpr const char* kKeptFileName = "kept";
-
-}  // namespace
-
-Result<cluster::KeptContent> read_kept_file(const std::string& directory) {
-  const std::string path = directory + "/" + kKeptFileName;
+Result<cluster::KeptContent> read_kept_file(const std::string& directory, const char* name) {
+  const std::string path = directory + "/" + name;
   const Result<std::optional<std::string>> bytes = read_file_if_any(path);
   if (!bytes.ok()) return Error{"node.state_directory: " + bytes.error().message};
   if (!bytes.value()) return cluster::KeptContent{};
@@ -43,8 +41,30 @@ Status write_kept_file(const std::string& directory, const cluster::KeptWrite& w
   return is_written ? done() : errno_error("cannot write " + path);
 }
 
-void remove_kept_file(const std::string& directory) {
-  const std::string path = directory + "/" + kKeptFileName;
+Status merge_into_kept_file(const std::string& directory, const std::vector<std::string>& records) {
+  const Result<cluster::KeptContent> content = read_kept_file(directory);
+  if (!content.ok()) return content.error();
+  if (records.empty()) return done();
+  std::map<std::uint64_t, std::string> by_token;
+  for (const auto* list : {&content->records, &records}) {
+    for (const std::string& record : *list) {
+      const StoredHold hold = cluster::decode_stored_hold(record).value();
+      const auto [known, is_new] = by_token.try_emplace(hold.token, record);
+      if (!is_new && cluster::decode_stored_hold(known->second)->until_ns < hold.until_ns)
+        known->second = record;
+    }
+  }
+  cluster::KeptContent merged;
+  for (const auto& [token, record] : by_token) {
+    StoredHold hold = cluster::decode_stored_hold(record).value();
+    hold.resume_ns = 0;
+    merged.records.push_back(cluster::encode(hold));
+  }
+  return write_kept_file(directory, cluster::encode(merged));
+}
+
+void remove_kept_file(const std::string& directory, const char* name) {
+  const std::string path = directory + "/" + name;
   unlink(path.c_str());
   unlink((path + ".new").c_str());
 }

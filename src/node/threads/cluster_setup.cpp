@@ -54,7 +54,8 @@ cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
           .silence_ns = options.silence_ms * kMillisecond,
           .drain_ns = options.drain_ms * kMillisecond,
           .has_safeguards = options.safeguards,
-          .kept_alone = parts.kept_alone};
+          .kept_alone = parts.kept_alone,
+          .kept_at_stop = parts.kept_at_stop};
 }
 
 }  // namespace

@@ -84,6 +84,7 @@ class ClusterThread final : private cluster::ClusterHost {
     bool may_be_outdated = false;
     std::vector<ClusterKeys> keys;        // not empty
     std::vector<std::string> kept_alone;  // see cluster::ClusterNodeOptions
+    std::vector<std::string> kept_at_stop;
     const Lcores& lcores;
     std::function<ClockReading()> now;
     std::function<SteadyInstant()> disk_horizon;

@@ -224,8 +224,9 @@ def case_two_founders_start_late_together(service: Service) -> None:
         until(f"members {together} are healthy", lambda together=together: all(map(is_healthy, together)))
 
 
-def case_the_majority_is_lost(service: Service) -> None:
-    survivor, *dead = found(service)
+def lose_the_majority(service: Service) -> list[Machine]:
+    """Returns the survivor first. It is the last node, so the lost members come first in its configuration."""
+    *dead, survivor = found(service)
     keep_locks(survivor)
     before = tokens(survivor)
     for each in dead:
@@ -238,9 +239,44 @@ def case_the_majority_is_lost(service: Service) -> None:
         until("it is gone", lambda each=each: each.address not in str(survivor.ask("cluster")["nodes"]))
     settle([survivor])
     assert tokens(survivor) == before
+    return [survivor, *dead]
+
+
+def case_lost_machines_return(service: Service) -> None:
+    machines = lose_the_majority(service)
+    before = tokens(machines[0])
+    for each in machines[1:]:
+        each.start()
+    settle(machines)
+    assert tokens(machines[1]) == before
+
+
+def case_lost_machines_return_while_the_survivor_is_cut_off(service: Service) -> None:
+    survivor, *returned = lose_the_majority(service)
+    before = tokens(survivor)
+    run(["ip", "link", "set", f"to{survivor.number}", "nomaster"])
+    for each in returned:
+        each.start()
+    until("they serve by their own majority", lambda: all(each.ask("status")["ready"] for each in returned))
+    run(["ip", "link", "set", f"to{survivor.number}", "master", "br0"])
+    for each in returned:
+        until("it waits, or has found the survivor's etcd", lambda each=each: "another etcd" in str(each.problems())
+              or each.address in str(survivor.ask("cluster")["nodes"]))
+    survivor.run("driftlock", "run", "job", "--wait", "100s", "--", "true")
+    for each in returned:
+        each.etcd.stop(30)
+        each.start_etcd()
+    settle([survivor, *returned])
+    assert tokens(returned[0]) == before
+
+
+def restore(machine: Machine, node: int, *words: str) -> str:
+    return machine.run("driftlockd", "--restore", machine.service.folder / "backup", "--as-node", node, *words,
+                       check=False)
 
 
 def case_everything_is_restored(service: Service) -> None:
+    """One machine has a new address."""
     machines = found(service)
     keep_locks(machines[0])
     before = tokens(machines[0])
@@ -248,11 +284,36 @@ def case_everything_is_restored(service: Service) -> None:
     for each in machines:
         each.kill()
         each.wipe()
-    for each in machines:
-        each.run("driftlockd", "--restore", service.folder / "backup", "--as-node", each.number)
+    move = f"--address={machines[2].address}=10.78.0.13"
+    machines[2] = Machine(service, 13)
+    assert "no interface of this machine has the address 10.78.0.1." in restore(machines[2], 1, move)
+    assert not machines[2].run("find", "/etc/driftlock", "/var/lib", "-type", "f"), "it has changed something"
+    for node, each in enumerate(machines, 1):
+        assert "restored a node" in restore(each, node, move)
         each.start()
     settle(machines)
     assert tokens(machines[1]) == before
+
+
+def case_a_drill_cannot_reach_the_original(service: Service) -> None:
+    originals = found(service)
+    keep_locks(originals[0])
+    before, members = tokens(originals[0]), originals[0].voters()
+    originals[0].run("driftlock", "backup", service.folder / "backup")
+    copies = [Machine(service, each.number + 10) for each in originals]
+    moves = [f"--address={old.address}={new.address}" for old, new in zip(originals, copies, strict=True)]
+    assert "add --address 10.78.0.3=NEW" in restore(copies[0], 1, "--copy", *moves[:2])
+    assert "has the original's address" in restore(originals[0], 1, "--copy", *moves)
+    for node, each in enumerate(copies, 1):
+        assert "cluster copy-of-main" in restore(each, node, "--copy", *moves)
+        each.start()
+    settle(copies)
+    assert tokens(copies[0]) == before
+    copies[0].run("driftlock", "force-release", "kept0")
+    said = copies[0].run("curl", "-sSk", "--http1.1", "--cert", f"{HOME}/node.pem", "https://10.78.0.1:4790/version",
+                         check=False)
+    assert "etcdserver" not in said, "the original's etcd accepts the copy's certificate"
+    assert (tokens(originals[0]), originals[0].voters()) == (before, members)
 
 
 def case_a_restored_copy_leaves_the_original_alone(service: Service) -> None:

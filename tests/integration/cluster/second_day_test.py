@@ -95,6 +95,22 @@ def case_one_to_three_and_back(service):
         assert "still runs" in run([sys.argv[1], "--config", service.configure(number)], check=False)
 
 
+def case_a_lock_that_was_released_after_a_stop_stays_free(service):
+    service.start_etcd()
+    service.three_nodes()
+    service.ask(1, "lock", "deploy", "--wait", "40s", "--detach", "--term", "1h")
+    for number in (1, 2, 3):
+        service.stop(number)
+    assert [path.parent.name for path in service.folder.glob("n?/kept-at-stop")] == ["n3"]
+    for number in (1, 2):
+        service.start(number)
+    until("it is released", lambda: service.command(1, "force-release", "deploy")[0] == 0)
+    service.start(3)
+    service.settled()
+    until("the file is gone", lambda: not (service.folder / "n3/kept-at-stop").exists())
+    assert service.command(1, "run", "deploy", "--wait", "20s", "--", "true")[0] == 0
+
+
 def case_former_peer_starts_first(service):
     service.start_etcd()
     service.three_nodes()

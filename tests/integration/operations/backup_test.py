@@ -151,6 +151,18 @@ def case_a_restore_loses_nothing(service: Service) -> None:
     until("the later lock is kept", lambda: service.ask(1, "holders", "later")["locks"])
 
 
+def case_another_address(service: Service) -> None:
+    service.start(1, **QUICK)
+    back_up(service)
+    destroy(service)
+    for move, cause in (("127.0.0.1", "OLD=NEW"), ("127.0.0.1=::1", "two IPv4"), ("127.0.0.10=127.0.0.2", "no node")):
+        code, said = restore(service, words=[*RESTORE[1:], "--address", move])
+        assert code == 2 and cause in said and not service.site(1).config.exists(), said
+    assert restore(service, words=[*RESTORE[1:], "--address", "127.0.0.1=127.0.0.5"])[0] == 0
+    start_as_restored(service, 1)
+    assert "address=127.0.0.5:4780 metrics=http://127.0.0.5:9478" in service.nodes[1].output
+
+
 def case_a_file_of_format_2(service: Service) -> None:
     case_a_file_of_format_1(service, "backup_2.hex")
 

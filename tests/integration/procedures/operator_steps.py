@@ -158,7 +158,6 @@ class Operator:
             self.service.ask(remaining, "cluster", "settled", "--wait", "1m")
         self.service.stop(remaining)
         self._lose_etcd()
-        self.kept = frozenset()
         self._start(remaining)
 
     def replace_etcd(self):
@@ -169,7 +168,7 @@ class Operator:
         self._settle()
 
     def move_to_other_etcd(self):
-        """One node at a time, which the manual warns of."""
+        """One node at a time."""
         former = self.service.etcd
         self._use_etcd(next(each for each in ETCD_URLS if each != self.service.etcd_url))
         for number in self._shuffled():
@@ -181,7 +180,6 @@ class Operator:
         for data in self.service.folder.glob("etcd*"):
             if data.name != self._etcd_data():
                 shutil.rmtree(data)
-        self.kept = frozenset()
         for node in self.service.nodes.values():
             node.wait_for("driftlockd ready")
         self._settle()

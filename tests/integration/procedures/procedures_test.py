@@ -37,6 +37,12 @@ def case_cluster_rolls_back_twice(service):
     play(service, operator, [operator.take_snapshot, operator.roll_back, operator.roll_back])
 
 
+def case_kept_locks_follow_every_change_of_store(service):
+    operator = Operator(service, random.Random(1), is_cluster=False)
+    moves = operator.go_to_three, operator.move_to_other_etcd, operator.restart_all, operator.go_back_to_one
+    play(service, operator, [step for move in moves for step in (operator.keep_lock, operator.keep_lock, move)])
+
+
 def play_seed(seed, service):
     choices = random.Random(seed)
     operator = Operator(service, choices, is_cluster=choices.random() < 0.7)
