@@ -19,6 +19,7 @@ nav:
       - Tutorial: tutorial.md
       - Installing: install.md
       - Leases, tokens and clocks: concepts.md
+      - Guarantees: guarantees.md
   - Use locks:
       - Run a command under a lock: run.md
       - Run a job once: kept-locks.md
@@ -34,6 +35,7 @@ nav:
       - Run it on Kubernetes: kubernetes.md
       - Add teams and operators: operators.md
       - Back up and restore: backup.md
+      - Recover: recover.md
       - Find who held a lock: history.md
       - Security in short: SECURITY.md
       - Security: security.md
