@@ -55,7 +55,7 @@ Engine::Engine(const EngineOptions& options, const Keyring& keyring,
       locking_(ledger_, out_, authority_, claims_, queues_, suspects_, take_backs_, transfers_),
       kept_requests_(ledger_, authority_, claims_, queues_, rights_, kept_),
       questions_(ledger_, authority_, rights_, locking_, kept_requests_),
-      answers_(ledger_, authority_, claims_) {
+      answers_(ledger_, authority_, claims_, take_backs_) {
   DRIFTLOCK_ASSERT(options.epoch > 0 && options.epoch < (1U << 23));
   DRIFTLOCK_ASSERT(options.term_min_ns > 0 && options.term_min_ns <= options.term_default_ns &&
                    options.term_default_ns <= options.term_max_ns);

@@ -48,8 +48,12 @@ class Leases {
     roster_.know_time(now);
     const Nanoseconds by_ns = clock_.was_set(now);
     if (by_ns != 0) clock_was_set(by_ns);
+    hides_ends_ = now.state == ClockState::kLost && clock_steps_ != 0;
     return by_ns;
   }
+  // True if no answer may state a lease's end. A lost clock puts no time into an answer, so a
+  // client that has not heard of the last step would read the end by the clock before that step.
+  [[nodiscard]] bool hides_ends() const { return hides_ends_; }
   // The engine and the other threads exchange steady times: the time of day less this. See
   // cluster::SteadyTime.
   [[nodiscard]] Nanoseconds jumped() const { return jumped_ns_; }
@@ -159,6 +163,7 @@ class Leases {
   Roster& roster_;
   LeaseClock clock_;
   Nanoseconds jumped_ns_ = 0;
+  bool hides_ends_ = false;
   unsigned clock_steps_ = 0;
   std::pmr::vector<LeaseTerms> terms_;  // by session
   std::atomic<Nanoseconds> horizon_ns_{kNever};

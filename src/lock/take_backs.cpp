@@ -33,6 +33,27 @@ bool TakeBacks::has(std::uint64_t token) const {
   return std::ranges::count(holds_, token, &Hold::token) != 0;
 }
 
+bool TakeBacks::is_revoked(std::uint64_t token) const {
+  const auto hold = std::ranges::find(holds_, token, &Hold::token);
+  return hold != holds_.end() && hold->stage != Stage::kAsked;
+}
+
+std::uint64_t TakeBacks::digest_of_revoked(std::uint32_t session) const {
+  std::uint64_t digest = 0;
+  for (const Hold& hold : holds_) {
+    if (hold.session == session && hold.stage != Stage::kAsked && is_held(hold))
+      digest += digest_of_hold(hold.token);
+  }
+  return digest;
+}
+
+bool TakeBacks::is_held(const Hold& hold) const {
+  const Session& session = ledger_.sessions.at(hold.session);
+  return session.id == hold.session_id && session.state == SessionState::kActive &&
+         ledger_.locks.in_use(hold.lock) &&
+         ledger_.holder_of(hold.lock, hold.session, hold.token) != kNil;
+}
+
 void TakeBacks::turn(const ClockNow& now) {
   for (std::size_t i = holds_.size(); i-- > 0;) {
     if (follow(holds_[i], now)) continue;
@@ -42,12 +63,8 @@ void TakeBacks::turn(const ClockNow& now) {
 }
 
 bool TakeBacks::follow(Hold& hold, const ClockNow& now) {
+  if (!is_held(hold)) return false;
   const Session& session = ledger_.sessions.at(hold.session);
-  if (session.id != hold.session_id || session.state != SessionState::kActive ||
-      !ledger_.locks.in_use(hold.lock) ||
-      ledger_.holder_of(hold.lock, hold.session, hold.token) == kNil) {
-    return false;
-  }
   const bool is_due = now.earliest() > hold.stage_ends;
   switch (hold.stage) {
     case Stage::kAsked:

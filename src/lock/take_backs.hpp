@@ -6,7 +6,8 @@
 //   revoked  the holder is told that it has lost the lock, which stays taken
 //   heard    the holder has acknowledged that, and gets one term and its lock delay to stop
 // A session that acknowledges no losses is not renewed any more instead, and its lease runs out.
-// The hold cannot be upgraded meanwhile, because it would then go on under a new token.
+// The hold cannot be upgraded meanwhile, because it would then go on under a new token. Once it is
+// revoked, it cannot be released: a library releases a lost hold while its program may still work.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +32,9 @@ class TakeBacks {
                            const ClockNow& now);
   [[nodiscard]] bool any() const { return !holds_.empty(); }
   [[nodiscard]] bool has(std::uint64_t token) const;
+  [[nodiscard]] bool is_revoked(std::uint64_t token) const;
+  // The part of the session's digest of holds that its client must not count any more.
+  [[nodiscard]] std::uint64_t digest_of_revoked(std::uint32_t session) const;
   void turn(const ClockNow& now);
 
  private:
@@ -45,6 +49,7 @@ class TakeBacks {
     SteadyInstant asked_at;  // a push may be lost, so it is repeated
   };
 
+  [[nodiscard]] bool is_held(const Hold& hold) const;
   // False if the hold has ended, or needs nothing more.
   [[nodiscard]] bool follow(Hold& hold, const ClockNow& now);
   [[nodiscard]] bool revoke(Hold& hold);

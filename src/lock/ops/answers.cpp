@@ -30,11 +30,12 @@ void write_waiting(const Ledger& ledger, const RequestSlot& slot, wire::WaitRepl
 }
 
 // What the client compares with its own state. Holds and waits are read at each repeat.
-[[gnu::noinline]] void write_session_state(const Ledger& ledger, std::uint32_t session,
-                                           const RequestSlot& renewal, wire::RenewReply& reply) {
+[[gnu::noinline]] void write_session_state(const Ledger& ledger, const TakeBacks& take_backs,
+                                           std::uint32_t session, const RequestSlot& renewal,
+                                           wire::RenewReply& reply) {
   reply.evictions = renewal.evictions;
   reply.slots = ledger.sessions.at(session).slot_count;
-  reply.hold_digest = ledger.sessions.at(session).holds;
+  reply.hold_digest = ledger.sessions.at(session).holds - take_backs.digest_of_revoked(session);
   reply.cannot_resume = reply.hold_digest != 0 && ledger.resumes.lacks_record(session);
   for (std::uint8_t i = 0; i < ledger.sessions.at(session).slot_count && i < wire::kWaitSlotsMax;
        ++i) {
@@ -83,8 +84,11 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
         // The horizon on disk may have fallen below the lease of a session that holds nothing.
         if (told.claims.empty())
           reply.lease_end_ns = std::min(told.lease_end_ns, authority_.leases.horizon());
+        if (authority_.leases.hides_ends()) [[unlikely]]
+          reply.lease_end_ns = 0;
         if (slot.op == Op::kRenew)
-          write_session_state(ledger_, session, slot, wire::as<wire::RenewReply>(reply));
+          write_session_state(ledger_, take_backs_, session, slot,
+                              wire::as<wire::RenewReply>(reply));
       }
       break;
     case Op::kCancel:
@@ -119,7 +123,7 @@ bool Answers::write(const PushRef& ref, Push& push) const {
     case PushRef::What::kAskRenewal:
       push.reply = wire::Reply{};
       push.reply.op = Op::kAskRenewal;
-      push.reply.lease_end_ns = session.lease_end_ns;
+      push.reply.lease_end_ns = authority_.leases.hides_ends() ? 0 : session.lease_end_ns;
       push.reply.term_ns = session.term_ns();
       return session.state == SessionState::kActive;
     case PushRef::What::kPlace:
@@ -132,6 +136,7 @@ bool Answers::write(const PushRef& ref, Push& push) const {
       push.reply.token = ref.token;
       return true;
     case PushRef::What::kEarlyGrant:
+      return !authority_.leases.hides_ends() && claims_.early.write(ref, push);
     case PushRef::What::kEarlyWanted:
       return claims_.early.write(ref, push);
   }

@@ -9,13 +9,15 @@
 #include "src/lock/engine_io.hpp"
 #include "src/lock/groups.hpp"
 #include "src/lock/tables/push_queue.hpp"
+#include "src/lock/take_backs.hpp"
 
 namespace driftlock {
 
 class Answers {
  public:
-  Answers(const Ledger& ledger, const Authority& authority, const Claims& claims)
-      : ledger_(ledger), authority_(authority), claims_(claims) {}
+  Answers(const Ledger& ledger, const Authority& authority, const Claims& claims,
+          const TakeBacks& take_backs)
+      : ledger_(ledger), authority_(authority), claims_(claims), take_backs_(take_backs) {}
 
   // `reply` must be empty.
   void write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
@@ -29,6 +31,7 @@ class Answers {
   const Ledger& ledger_;
   const Authority& authority_;
   const Claims& claims_;
+  const TakeBacks& take_backs_;
 };
 
 }  // namespace driftlock

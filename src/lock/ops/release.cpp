@@ -50,6 +50,10 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
     slot.status = under_another_token ? Status::kStaleToken : Status::kNotHeld;
     return;
   }
+  if (take_backs_.any() && take_backs_.is_revoked(request.token)) [[unlikely]] {
+    slot.status = Status::kNotHeld;
+    return;
+  }
   const bool was_early = ledger_.locks.claim(claim).granted_early();
   if (was_early) {
     const bool stated = (request.flags & wire::kUsedInAdvance) != 0;

@@ -274,5 +274,19 @@ TEST_F(EngineRestart, NoLeaseEndIsPromisedPastTheHorizon) {
   EXPECT_GE(renew(a).lease_end_ns, now_ns_ + 60 * kSecond);
 }
 
+TEST_F(EngineFixture, ALostClockTellsNoLeaseEndAfterAStep) {
+  Client client = open();
+  const Request request = acquire_request(client, "x");
+  ASSERT_GT(Nanoseconds{send(client, request).lease_end_ns}, now_ns_);
+  now_ns_ += 3600 * kSecond;
+  jumped_ahead_ns_ += 3600 * kSecond;
+  node_->advance(reading());
+  clock_state_ = ClockState::kLost;
+  node_->advance(reading());
+  const Reply repeated = send(client, request);
+  EXPECT_EQ(repeated.status, Status::kOk);
+  EXPECT_EQ(Nanoseconds{repeated.lease_end_ns}, 0);
+}
+
 }  // namespace engine_restart_test
 }  // namespace driftlock::test

@@ -70,6 +70,16 @@ TEST_F(EngineTakeBack, AClientThatAcknowledgesNothingIsLeftToItsLease) {
   EXPECT_TRUE(has_rival_won());
 }
 
+TEST_F(EngineTakeBack, ARevokedHoldIsNeitherReleasedNorCounted) {
+  begin(wire::kHearsLosses);
+  live(2 * kTerm);
+  EXPECT_EQ(release(holder_, "x", token_).status, Status::kNotHeld);
+  EXPECT_FALSE(has_rival_won());
+  const Reply renewed = renew(holder_, 1);
+  EXPECT_EQ(std::uint64_t{wire::as<wire::RenewReply>(renewed).hold_digest},
+            digest_of_hold(query(rival_, "y").token));
+}
+
 TEST_F(EngineTakeBack, AHolderCannotEscapeByAnUpgrade) {
   begin(wire::kHearsLosses);
   ASSERT_EQ(convert(holder_, "x", token_, Mode::kShared).status, Status::kOk);
