@@ -272,7 +272,8 @@ slow_log = shared_module('slow_log', 'programs/slow_log.c')
 scale_c = executable('scale_c', '../clients/scale/scale.c', dependencies: libdriftlock_dep)
 foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'cut_off': 'command',
                         'absences': 'cluster', 'etcd': 'cluster', 'restores': 'cluster',
-                        'left_holds': 'restart', 'grandmasters': 'clocks', 'set_clocks': 'clocks',
+                        'left_holds': 'restart', 'reboot': 'restart',
+                        'grandmasters': 'clocks', 'set_clocks': 'clocks',
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster',
                         'trust': 'security', 'findings': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
@@ -283,7 +284,8 @@ test('kept_thousand', python, env: {'DRIFTLOCK_LIBRARY': 'none', 'KEPT': '1000'}
   args: [files('restart/kept_test.py'), driftlockd, driftlock_exe, 'all_survive_a_power_cut'])
 
 foreach name, plan : {'second_day_all': ['variants', []], 'second_day': ['integration',
-    ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs', 'etcd']]}
+    ['one_to_three_and_back', 'former_peer_starts_first', 'leaving_a_cluster_that_runs', 'etcd',
+     'a_lock_that_was_released_after_a_stop_stays_free']]}
   test(name, python, args: [files('cluster/second_day_test.py'), driftlockd, driftlock_exe, plan[1]],
     env: {'STORM': cluster_storm.full_path()}, depends: cluster_storm, suite: plan[0], priority: 1, timeout: 600)
 endforeach

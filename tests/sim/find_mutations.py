@@ -23,6 +23,7 @@ OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "timed-out-release-forgotten": "--faults partition,oneway --often 3 --resume",
     "torn-copy-believed": "--faults node-crash,client-pause --often 3",
     "fallback-unrecorded": "--faults node-crash,client-pause,disk-stall --often 6",
+    "reboot-trusts-clock": "--faults node-crash,client-pause --often 4 --wrong-reboots",
 } | {name: "--run" for name, _, _ in JOB_MUTATIONS}
 USUAL_SEARCH = "--nodes 3"
 SEEDS_MAX = 3000

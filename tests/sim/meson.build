@@ -14,6 +14,7 @@ searches = {
   'availability': [77, 154, '--nodes 3 --survive'],
   'safeguards': [18, 72, '--nodes 3 --compare'],
   'wrong_reboots': [15, 300, '--nodes 3 --faults all --wrong-reboots --kept-locks'],
+  'wrong_reboots_of_one': [50, 1000, '--nodes 1 --faults all --wrong-reboots'],
   'wrong_reboots_of_two': [20, 400, '--nodes 2 --faults all --wrong-reboots'],
   'wrong_reboot_survived': [12, 100, '--nodes 3 --survive --wrong-reboots'],
   'lost_state_1': [30, 500, '--nodes 1 --faults all --lose-state --advances'],
@@ -35,6 +36,7 @@ endforeach
 # Seeds that have failed, with the faults that sufficed.
 foreach name, options : {
   'source_returns_to_its_peers': '--seed 20270104479 --nodes 5 --faults all --keep 35,45,47',
+  'repeated_grant_from_a_lost_clock': '--seed 9200324 --faults all',
   'roster_despite_a_small_lead': '--seed 9500238 --nodes 3 --survive',
   'take_over_with_a_stalled_disk': '--seed 770104031 --nodes 3 --survive',
   'crash_just_after_a_close': '--seed 1328 --faults node-crash,client-pause --often 2',

@@ -25,9 +25,15 @@ namespace driftlock {
 struct EarlierLeases {
   LeaseHorizon horizon;
   Duration unrecorded{};  // leases that are not in `horizon` end this long after the start
+  // After a reboot the clock may be ahead. The time has certainly reached this instant: that of the
+  // last record, plus the machine's uptime.
+  SteadyInstant reached = SteadyInstant::never();
 
-  // Takes those leases into the horizon.
+  // Takes both into the horizon.
   void date(const ClockNow& now) {
+    if (reached < now.latest() && reached.ns < horizon.last())
+      horizon = horizon.later_by((now.latest() - reached).count());
+    reached = SteadyInstant::never();
     if (unrecorded != Duration::zero()) horizon.raise_all((now.latest() + unrecorded).ns);
     unrecorded = {};
   }

@@ -179,6 +179,8 @@ void Life::judge_past() {
     raise(tokens_end_, trace->tokens_end);
   }
   allow_for_lost_tokens(trace.has_value());
+  // The disk may be a snapshot, whose later leases were all granted before this boot.
+  if (unconfirmed_ && !written_before_.this_boot) wait_for_unknown_leases(past_.wait_ns - up_ns());
   if (why_unknown_.empty() || past_.in_cluster) return;
   wait_for_unknown_leases(
       std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -up_ns()) : 0));
@@ -194,6 +196,14 @@ void Life::allow_for_lost_tokens(bool has_trace) {
   const std::uint32_t epoch = std::max(last_epoch_, epoch_around(token_at_unix(unix_ns())));
   if (why_unknown_.empty()) epochs_skipped_ = epoch - last_epoch_;
   last_epoch_ = epoch;
+}
+
+EarlierLeases Life::earlier_leases() const {
+  constexpr int kFastestUptime = 1000;  // the uptime may run fast by 1 part in 1,000
+  EarlierLeases leases{horizon_before_, unrecorded_};
+  if (const Duration up(up_ns()); written_before_boot() != 0 && !past_.in_cluster)
+    leases.reached = SteadyInstant{written_before_boot()} + (up - up / kFastestUptime);
+  return leases;
 }
 
 void Life::remember(const cluster::Remembered& past) {

@@ -47,7 +47,7 @@ class Life {
   // The latest lease ends of earlier incarnations; kLongAgo if there are none.
   [[nodiscard]] const LeaseHorizon& leases_before() const { return horizon_before_; }
   // The same, with the leases that a single node cannot date without its clock.
-  [[nodiscard]] EarlierLeases earlier_leases() const { return {horizon_before_, unrecorded_}; }
+  [[nodiscard]] EarlierLeases earlier_leases() const;
 
   // Why the directory was not trusted; empty if it was. On a single node, epoch() and
   // earlier_leases() allow for that.

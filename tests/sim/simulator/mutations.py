@@ -102,6 +102,9 @@ MUTATIONS = [
         ("src/lock/failover/roster_copy.cpp", "  set_tag(0);", "  if (!MUTANT) set_tag(0);")]),
     ("fallback-unrecorded", "a node without its disk extends leases that no next incarnation can know of", [
         (SINGLE, "if (host_.record_fallback(", "if (MUTANT || host_.record_fallback(")]),
+    ("reboot-trusts-clock", "a rebooted single node takes its leases for ended because its clock is ahead", [
+        ("src/lock/failover/horizon_plan.hpp", "if (reached < now.latest() &&",
+         "if (!MUTANT && reached < now.latest() &&")]),
     ("timed-out-release-forgotten", "a lock is reclaimed after its release has timed out", [
         ("src/client/session/lock_moves.cpp", "    if (wire::token_of(flight.record) != token) return;",
          "    if ((MUTANT && flight.asker == Asker::kNobody) || wire::token_of(flight.record) != token) return;")]),

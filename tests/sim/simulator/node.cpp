@@ -137,6 +137,9 @@ void SimNode::start(RosterCopy* roster_copy, Duration unrecorded) {
   seen_off_ns_ = 0;
   horizon_of_peers_ns_ = horizon_cap_ns_ = kLongAgo;
   written_before_boot_ns_ = written_.boot == boot_ ? 0 : std::max<Nanoseconds>(written_.tai_ns, 0);
+  // The uptime is taken for zero.
+  if (written_before_boot_ns_ != 0 && !plan_.clustered)
+    leases_before_.reached = {written_before_boot_ns_};
   time_.restart([this, then = written_] {
     if (then.boot != boot_) return Interval{then.tai_ns, kNever};
     return after_uptime({then.tai_ns, then.latest_ns},

@@ -217,7 +217,8 @@ void World::start_after(const Fault& fault, Place& place) {
   // After a reboot, only the time of day tells a single node when its kept locks end.
   const bool needs_time = (options_.keeps_locks || options_.resumes) && sets_any_clock();
   if (place.single != nullptr && !needs_time && random.chance(0.15)) place.single->reboot();
-  if (!options_.reboots || cluster_ == nullptr || (place.index != 0 && random.chance(0.5)))
+  const bool spares_single = place.single != nullptr && (options_.keeps_locks || options_.resumes);
+  if (!options_.reboots || spares_single || (place.index != 0 && random.chance(0.5)))
     return start(place);
   const auto correct = [&place] { place.node->time().step(-std::exchange(place.wrong_ns, 0)); };
   correct();
@@ -231,7 +232,11 @@ void World::start_after(const Fault& fault, Place& place) {
         std::min(events_.now_ns() + random.spread(kSecond, 60 * kSecond), options_.duration_ns),
         correct);
   }
-  place.node->reboot();
+  if (place.single != nullptr) {
+    place.single->reboot();
+  } else {
+    place.node->reboot();
+  }
   start(place);
 }
 

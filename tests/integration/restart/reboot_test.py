@@ -1,0 +1,56 @@
+"""A single node's machine reboots. The node then has a short uptime, another boot id, and no files in memory."""
+
+import pathlib
+import re
+import shutil
+import time
+
+from service import run_cases
+
+HOUR_NS = 3600 * 10**9
+
+
+def reboot(service, clock_ahead_ns=0):
+    """Returns what the node's next start needs in front. The times in its record move instead of the clock."""
+    life = service.folder / "n1/life"
+    record = re.sub(r"place \w", "place x", re.sub(r" locked \d+", "", life.read_text()))
+    life.write_text(re.sub(r"\b(?<!tokens )(?<!home )\d{19}\b", lambda at: str(int(at[0]) - clock_ahead_ns), record))
+    (service.folder / "n1.sock.past").unlink()
+    for roster in service.folder.glob("lease-horizon-*"):
+        roster.unlink()
+    time.sleep(1)  # the offset has whole seconds, so the boot may seem a second older than it is
+    uptime_s = int(float(pathlib.Path("/proc/uptime").read_text().split()[0]))
+    return ["unshare", "--time", f"--boottime={-uptime_s}"]
+
+
+def take(service, name, *options):
+    """Returns a time before which the lease does not end."""
+    began = time.monotonic()
+    service.ask(1, "lock", name, "--detach", "--as-lease", *options)
+    return began
+
+
+def case_clock_is_an_hour_ahead(service):
+    service.start(lease__term_default_ms=1000)
+    began = take(service, "job", "--term", "12s")
+    service.stop()
+    service.start(before=reboot(service, HOUR_NS))
+    service.ask(1, "run", "job", "--wait", "60s", "--", "true")
+    assert time.monotonic() > began + 12, "the lock was granted within the earlier lease"
+
+
+def case_disk_is_a_snapshot(service):
+    service.start(lease__unknown_past_ms=6000)
+    service.stop()
+    shutil.copy(service.folder / "n1/life", service.folder / "snapshot")
+    service.start()
+    began = take(service, "job")
+    service.kill()
+    shutil.copy(service.folder / "snapshot", service.folder / "n1/life")
+    service.start(before=reboot(service))
+    service.ask(1, "run", "job", "--wait", "60s", "--", "true")
+    assert time.monotonic() > began + 5, "the lock was granted within the earlier lease"
+
+
+if __name__ == "__main__":
+    run_cases(globals())
