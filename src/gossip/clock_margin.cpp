@@ -16,8 +16,9 @@ void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot) {
         static_cast<double>(static_cast<std::int64_t>(snapshot.anchor_ticks - margin.ticks));
     const double slow = ticks >= 0.0 ? margin.min_rate : margin.max_rate;
     const double fast = ticks >= 0.0 ? margin.max_rate : margin.min_rate;
-    common = {margin.tai.earliest + static_cast<Nanoseconds>(std::floor(ticks * slow)),
-              margin.tai.latest + static_cast<Nanoseconds>(std::ceil(ticks * fast))};
+    common = {
+        saturating_add(margin.tai.earliest, static_cast<Nanoseconds>(std::floor(ticks * slow))),
+        saturating_add(margin.tai.latest, static_cast<Nanoseconds>(std::ceil(ticks * fast)))};
     snapshot.hard_earliest_ns = std::min(snapshot.hard_earliest_ns, common->earliest);
     snapshot.hard_latest_ns = std::max(snapshot.hard_latest_ns, common->latest);
     snapshot.min_tai_ns_per_tick = std::min(snapshot.min_tai_ns_per_tick, margin.min_rate);
@@ -42,6 +43,9 @@ void apply_margin(const ClockMargin& margin, ClockSnapshot& snapshot) {
     snapshot = own;
     snapshot.state = ClockState::kSuspect;
   }
+  // A margin that was found while this clock was lost has no ends, and read_clock() would overflow.
+  if (snapshot.hard_earliest_ns == kLongAgo || snapshot.hard_latest_ns == kNever)
+    snapshot.state = ClockState::kLost;
 }
 
 }  // namespace driftlock

@@ -95,6 +95,14 @@ class ClockEnsembleTest : public testing::Test {
   std::deque<Datagram> under_way_;
 };
 
+TEST(ClockMarginTest, AMarginWithoutEndsLosesTheClock) {
+  for (const std::uint64_t found_at_ticks : {500U, 1500U}) {
+    ClockSnapshot snapshot{.anchor_ticks = 1000, .lost_ns = kSecond, .state = ClockState::kSync};
+    apply_margin({.known = true, .ticks = found_at_ticks, .tai = {}, .suspected = true}, snapshot);
+    EXPECT_EQ(snapshot.state, ClockState::kLost);
+  }
+}
+
 TEST_F(ClockEnsembleTest, WhoIsOffWidensLeavesOwnershipAndComesBack) {
   run(kSecond);
   for (NodeId id = 1; id <= 3; ++id) {
