@@ -25,8 +25,10 @@ workers = portable + [
   executable('worker_cpp', 'worker/worker.cpp', override_options: ['optimization=0'], dependencies: libdriftlock_dep)]
 scenarios_test = [files('scenarios_test.py'), driftlockd, driftlock_exe]
 usual_scenarios = scenarios_test + ['table', 'resuming', 'restart']
-test('scenarios', python, args: usual_scenarios + 'busy', depends: workers,
+test('scenarios', python, args: usual_scenarios, depends: workers,
   env: client_environment, kwargs: long_test, timeout: 900)
+test('scenarios_when_busy', python, args: scenarios_test + 'busy', depends: workers, env: client_environment,
+  suite: 'runtimes', is_parallel: false, timeout: 900)
 # The command has no client before it asks for its lock, so there is nothing to copy.
 test('scenarios_of_copies', python, args: scenarios_test + 'copies', depends: workers, suite: 'runtimes', timeout: 900,
   env: client_environment + {'CLIENTS': 'c,cpp,python,pure-python,asyncio,go,rust,java,node'})

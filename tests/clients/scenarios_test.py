@@ -168,8 +168,9 @@ def leader_has_no_free_descriptor(cell):
 
 
 def leader_has_a_busy_runtime(cell):
-    """All these programs share one processor."""
-    cell.use_own_process("env", "GOMAXPROCS=1", "taskset", "--cpu-list", str(max(os.sched_getaffinity(0))))
+    """The programs share one processor. The Go program fills another one by itself."""
+    processor = (min if cell.worker.client == "go" else max)(os.sched_getaffinity(0))
+    cell.use_own_process("taskset", "--cpu-list", str(processor))
     cell.open(term=4000)
     cell.lead(step=0)
     token = cell.rival.query(cell.lock).token
@@ -290,6 +291,15 @@ def revoked_leader_competes_again(cell):
         cell.journal.check(cell.lock)
 
 
+def slow_leader_is_taken_back(cell):
+    """Its step outlasts the time that it is given, but ends within a term after its loss."""
+    cell.open(term=4000)
+    cell.lead(step=6500)
+    cell.service.ask(1, "take-back", cell.lock)
+    is_killed = cell.worker.client == "command"
+    assert is_killed or cell.journal.count(cell.who, "end"), "the lock is free while the leader works"
+
+
 def agent_replaces_a_killed_leader(cell):
     cell.use_own_process("env", f"DRIFTLOCK_AGENT={cell.service.folder}/agent/socket")
     cell.open(term=0 if cell.worker.client in OTHER_SYSTEMS else LONG)
@@ -363,7 +373,8 @@ def case_table(service):
 
 
 def case_resuming(service):
-    play_rounds(service, [(suspended_leader_resumes, suspended_leader_is_replaced, close_ends_a_suspension)])
+    play_rounds(service, [(suspended_leader_resumes, suspended_leader_is_replaced, close_ends_a_suspension,
+                           slow_leader_is_taken_back)])
 
 
 def case_restart(service):

@@ -39,6 +39,7 @@ type Client struct {
 	agent     agentLink
 	timer     *time.Timer
 	timerNs   int64 // when it fires; never once it has fired
+	spares    spares
 	isAwaited func() bool
 	working   []*work
 }
@@ -66,7 +67,10 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		namespace: config.Namespace, requestSlotsMax: waitSlotsMax, resumeWithinNs: int64(config.ResumeWithin),
 		warn: func(text string) { go config.Logf("driftlock: %s", text) },
 	})
-	c.timer, c.timerNs = time.AfterFunc(time.Hour, func() { c.turn(func() { c.timerNs = never; c.readMissed() }) }), never
+	c.timer, c.timerNs = time.AfterFunc(time.Hour, c.tick), never
+	for i := range c.spares.timers {
+		c.spares.timers[i] = time.AfterFunc(time.Hour, c.tick)
+	}
 	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {
 		return c, nil
 	}

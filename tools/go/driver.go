@@ -40,6 +40,34 @@ func (c *Client) turn(work func()) {
 	}
 }
 
+// tick is a timer's turn.
+func (c *Client) tick() {
+	c.turn(func() {
+		if c.timerNs = never; c.paths != nil {
+			c.spares.postpone(c.core.env.nowNs)
+		}
+		c.readMissed()
+	})
+}
+
+// spares are timers that fire, one after the other, if no tick comes. The goroutine of a timer runs next, unless
+// another timer takes that place or the runtime preempts it. In a busy program it then waits for seconds.
+type spares struct {
+	timers      [16]*time.Timer
+	postponedNs int64
+}
+
+func (s *spares) postpone(nowNs int64) {
+	const gapNs = 47 * ms // in step with no usual period
+	if nowNs < s.postponedNs+timerMaxNs/2 {
+		return
+	}
+	s.postponedNs = nowNs
+	for i, timer := range s.timers {
+		timer.Reset(time.Duration(timerMaxNs*3/2 + int64(i)*gapNs))
+	}
+}
+
 // An inbox has the operations that wait for the next turn, so that they share its datagrams.
 type inbox struct {
 	mu         sync.Mutex
@@ -96,6 +124,9 @@ func (c *Client) stop() {
 		c.paths = nil
 		c.agent.withdraw()
 		c.timer.Stop()
+		for _, timer := range c.spares.timers {
+			timer.Stop()
+		}
 	})
 }
 

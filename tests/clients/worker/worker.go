@@ -65,6 +65,10 @@ func (c command) busy() {
 			}
 		}()
 	}
+	// The goroutines of these timers compete with that of the client's timer for the place at the front.
+	for at := time.Duration(0); at < c.times[0]; at += 20 * time.Millisecond {
+		time.AfterFunc(at, func() {})
+	}
 	time.Sleep(c.times[0])
 	fmt.Println(c.who, "idle")
 }
