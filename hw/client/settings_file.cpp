@@ -10,6 +10,9 @@
 namespace driftlock {
 namespace {
 
+constexpr const char* kSettingsText =
+    "; the settings are server, key_file, client_id, namespace, description, tell, admin";
+
 template <typename T>
 Status take_number(const toml::node& node, T& value) {
   const std::optional<std::int64_t> number = node.value_exact<std::int64_t>();
@@ -57,8 +60,9 @@ Status read_table(const toml::table& file, SettingsFile& settings) {
     const std::string name(key.str());
     const std::optional<Status> taken = take_setting(name, node, settings);
     if (taken && taken->ok()) continue;
-    return Error{std::to_string(key.source().begin.line) + ": " +
-                 (taken ? name + " " + taken->error().message : "unknown setting " + name)};
+    return Error{
+        std::to_string(key.source().begin.line) + ": " +
+        (taken ? name + " " + taken->error().message : "unknown setting " + name + kSettingsText)};
   }
   return done();
 }
@@ -83,6 +87,8 @@ Result<SettingsFile> read_settings_file(const SettingsPath& file) {
   std::error_code ignored;
   if (!file.is_named && is_absent(file.path)) return settings;
   const Result<toml::table> table = read_toml_file(file.path, nullptr, 1);
+  if (!table.ok() && is_absent(file.path))
+    return Error{table.error().message + ". Create the file, or correct DRIFTLOCK_CONFIG"};
   if (!table.ok()) return table.error();
   const Status read = read_table(table.value(), settings);
   if (!read.ok()) return Error{file.path + ":" + read.error().message};

@@ -45,7 +45,8 @@ inline std::string explain_refusal(const wire::Reply& reply) {
     case kClockLost:
       return "the node has lost its clock and grants nothing";
     case kDenied:
-      return "this client's entry in the node's key file does not allow it";
+      return "this key has no such right in this namespace; an operator sees its rights with "
+             "`driftlock key list`";
     case kNotReady:
       return "leases from before a restart or failover may still run";
     case kDeadlock:

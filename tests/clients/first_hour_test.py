@@ -76,6 +76,9 @@ def case_dev_without_a_command(service):
 
 def case_first_errors_name_the_next_step(service):
     service.start()
+    made = service.ask(1, "key", "add", "elsewhere", "--write", "7")
+    elsewhere = service.write("elsewhere", key_entry(made["id"], made["key"]))
+    misspelt = service.write("client.toml", 'sever = "127.0.0.1:4780"\n')
     go(WORK, "build", "-o", WORK / "first_hour_holder", "./examples/holder")
     programs = [[sys.argv[2], "lock"], *(python(library, HOLDS) for library in LIBRARIES),
                 [WORK / "first_hour_holder"], C_HOLDER]
@@ -89,9 +92,14 @@ def case_first_errors_name_the_next_step(service):
             (f"DRIFTLOCK_KEY_FILE={service.write('wrong', key_entry(1, NEXT_KEY))}",
              "UDP does not reach the node, or the node does not know this key. `driftlock status`"),
             ("DRIFTLOCK_SERVER=127.0.0.1:9", "No node listens there"),
-            ("DRIFTLOCK_SERVER=http://127.0.0.1:9478", "leave out the scheme")):
+            ("DRIFTLOCK_SERVER=http://127.0.0.1:9478", "leave out the scheme"),
+            ("DRIFTLOCK_SERVER=locks.invalid:4780", "Correct the name in DRIFTLOCK_SERVER"),
+            ("DRIFTLOCK_CONFIG=/absent.toml", "Create the file, or correct DRIFTLOCK_CONFIG"),
+            (f"DRIFTLOCK_CONFIG={misspelt}", "unknown setting sever; the settings are server, "),
+            (f"DRIFTLOCK_KEY_FILE={elsewhere}", "`driftlock key list`")):
         for user in [service.enter_context(Talker(["env", variable, *each, "job"])) for each in programs]:
             assert user.wait() != 0 and remedy in user.output, (variable, user.output)
+            print(f"{variable}: {user.output.splitlines()[-1]}")
     for library in LIBRARIES:
         assert "WrongArgument" in run(*python(library, HOLDS, "job"), code=1, DRIFTLOCK_SERVER="http://127.0.0.1")
     assert "--hold-min" in run(sys.argv[2], "help", "run") and "dev" in run(sys.argv[2], "help")

@@ -59,7 +59,7 @@ var meanings = map[Status]string{
 	ErrBusy:         "another holder has the lock",
 	ErrFull:         "a table of the node is full",
 	ErrClockLost:    "the node has lost its clock and grants nothing",
-	ErrDenied:       "the rights of this client's key do not allow it",
+	ErrDenied:       "this key has no such right in this namespace; an operator sees its rights with `driftlock key list`",
 	ErrModeConflict: "the lock is in use in another mode or size",
 	ErrNotReady:     "the node is not ready: leases from before its start may still run",
 	ErrDeadlock:     "another holder waits for the same upgrade: one of the two must unlock",

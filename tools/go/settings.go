@@ -58,7 +58,8 @@ func (f *settingsFile) take(name string, value any) error {
 	text, isText := value.(string)
 	switch {
 	case field == nil:
-		return fmt.Errorf("unknown setting %s", name)
+		return fmt.Errorf("unknown setting %s; the settings are %s", name,
+			"server, key_file, client_id, namespace, description, tell, admin")
 	case !isText:
 		return fmt.Errorf("%s must be a string", name)
 	case name == "server" && text == "": // the default may be another service
@@ -86,7 +87,9 @@ func lineThatSets(name, text string) int {
 
 func readSettings(path string) (file settingsFile, err error) {
 	text, err := readText(path, 1)
-	if err != nil {
+	if errors.Is(err, os.ErrNotExist) {
+		return file, fmt.Errorf("%w. Create the file, or correct DRIFTLOCK_CONFIG", err)
+	} else if err != nil {
 		return file, err
 	}
 	var values map[string]any

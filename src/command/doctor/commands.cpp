@@ -1,4 +1,5 @@
 #include "src/command/doctor/commands.hpp"
+#include "src/command/words.hpp"
 
 #include <pwd.h>
 #include <sys/wait.h>
@@ -14,6 +15,7 @@
 #include "src/command/commands.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::doctor {
 namespace {
@@ -123,11 +125,10 @@ int doctor_command(const DoctorSettings& settings, bool as_json) {
                 printable(settings.only).c_str());
   }
   const auto count = [&findings](Level level) {
-    return std::count_if(findings.begin(), findings.end(),
-                         [level](const Finding& finding) { return finding.level == level; });
+    return static_cast<std::size_t>(std::ranges::count(findings, level, &Finding::level));
   };
-  std::printf("\n%d errors, %d warnings%s\n", static_cast<int>(count(Level::kError)),
-              static_cast<int>(count(Level::kWarning)),
+  std::printf("\n%s, %s%s\n", cli::counted(count(Level::kError), "error").c_str(),
+              cli::counted(count(Level::kWarning), "warning").c_str(),
               to_do(findings).empty() ? "" : "; `driftlock setup` fixes some of it");
   return code;
 }

@@ -16,8 +16,10 @@ int main(int argc, char** argv) {
                                           .wait_ns = DRIFTLOCK_FOREVER,
                                           .hold_max_ns = atoll(argv[2]) * 1000000};
   puts("asks");
-  if (driftlock_acquire(client, argv[1], strlen(argv[1]), &options, &lock) != DRIFTLOCK_OK)
+  if (driftlock_acquire(client, argv[1], strlen(argv[1]), &options, &lock) != DRIFTLOCK_OK) {
+    fprintf(stderr, "%s\n", driftlock_last_refusal());
     return 1;
+  }
   puts("granted");
   for (char line[64]; fgets(line, sizeof(line), stdin) != NULL;) {
     int64_t wait_ns = 0;

@@ -271,9 +271,9 @@ class Driver:
     def _check_stall(self, late_ns: int) -> None:
         if late_ns > _STALL_NS and any(share.acquire.holds and not share.is_over and share.left_ns() == 0
                                        for share in list(self._shares)):
-            _LOG.warning("a lease has run out, because its renewal could not run for %.1f s. If a long call kept the "
-                         "interpreter's lock, install libdriftlock or a wheel that contains it, or ask for a longer "
-                         "term", late_ns / 1e9)
+            _LOG.warning("a lease has run out, because the thread that renews it did not run in time; its last delay "
+                         "was %.1f s. If a long call or many busy threads kept the interpreter's lock, install "
+                         "libdriftlock or a wheel that contains it, or ask for a longer term", late_ns / 1e9)
 
     def _take_work(self) -> None:
         for work in self._mailbox.take_all():

@@ -9,7 +9,8 @@ _MEANINGS = {
     Status.BAD_REQUEST: "a group or a conversion cannot be a semaphore, and a group has no name twice",
     Status.BAD_VERSION: "this call needs a newer node",
     Status.CLOCK_LOST: "the node does not know what time it is, and grants nothing new",
-    Status.DENIED: "this client may not; `driftlock key list` shows an operator what it may",
+    Status.DENIED: "this key has no such right in this namespace; an operator sees its rights with "
+                   "`driftlock key list`",
     Status.MODE_CONFLICT: "it is in use in a mode or size that does not fit",
     Status.NOT_READY: "the node has restarted, and leases from before may still run",
     Status.QUOTA: "the share of this client, or of the namespace, is used up",

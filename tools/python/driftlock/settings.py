@@ -79,7 +79,8 @@ def _mistake_in(name: str, value: Any) -> str | None:
         fits = type(value) is int and 0 <= value <= _NUMBERS_MAX[name]
         return None if fits else f"{name} must be a whole number in range"
     if name not in _TEXTS:
-        return f"unknown setting {name}"
+        return (f"unknown setting {name}; the settings are server, key_file, client_id, namespace, description, tell, "
+                "admin")
     if not isinstance(value, str):
         return f"{name} must be a string"
     if name == "server" and not value:  # the default may be another service
@@ -95,7 +96,8 @@ def _read(path: str) -> dict[str, Any]:
     try:
         text = toml_file.read_text(path, 1)
     except OSError as error:
-        raise DriftlockError(f"{path}: could not be opened for reading: {error.strerror}") from None
+        remedy = ". Create the file, or correct DRIFTLOCK_CONFIG" if _is_absent(path) else ""
+        raise DriftlockError(f"{path}: could not be opened for reading: {error.strerror}{remedy}") from None
     settings = toml_file.parse(path, text)
     for name, value in sorted(settings.items()):
         if mistake := _mistake_in(name, value):
