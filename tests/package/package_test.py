@@ -11,6 +11,7 @@ import sys
 import tempfile
 
 from container import check_container
+from first_locks import check_first_locks
 from first_release import check_first_release, first_packages
 from fresh_root import Root, Service, run, skip
 from programs import check_programs
@@ -199,6 +200,7 @@ def main():
             check_service(root)
             check_fast_path(root)
             check_upgrade(root, newer, keys)
+            check_first_locks(root)
             check_programs(root, "package")
             check_purge(root)
             check_first_release(root, first_packages(top, pathlib.Path(f"{build}-first")), newer)

@@ -18,7 +18,7 @@ import tempfile
 import yaml
 from fresh_root import copy_checkout, debootstrap, run, skip
 
-CHECKOUT = "/home/driftlock"
+CHECKOUT = "/srv/driftlock"
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "CI": "true",
                "GITHUB_WORKSPACE": CHECKOUT, "SUITE": "", "DEBIAN_FRONTEND": "noninteractive"}
 # The kernel refuses user namespaces under chroot, so the root is entered as a container is.

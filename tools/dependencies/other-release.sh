@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Enters a temporary folder, and sets the array `apt` to an apt-get that knows only the Debian release named.
+# Enters a temporary folder, and prepares release_apt: an apt-get that knows only the Debian release named.
 use_release() { # codename
   local mirror
   work=$(mktemp -d)
@@ -10,7 +10,10 @@ use_release() { # codename
   echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${mirror:?apt knows no mirror of Debian} $1 main" \
     >sources.list
   chown -R _apt .
-  apt=(apt-get -qq "-oDir::Etc::SourceList=$work/sources.list" -oDir::Etc::SourceParts=- "-oDir::State::Lists=$work/lists"
-    "-oDir::Cache=$work" -oDir::State::status=/dev/null)
-  "${apt[@]}" update
+  release_apt update
+}
+
+release_apt() {
+  apt-get -qq "-oDir::Etc::SourceList=$work/sources.list" -oDir::Etc::SourceParts=- "-oDir::State::Lists=$work/lists" \
+    "-oDir::Cache=$work" -oDir::State::status=/dev/null "$@"
 }

@@ -55,8 +55,9 @@ Result<std::vector<std::string>> OwnEtcd::endpoints(std::vector<std::string> con
       configured.push_back(url);
   }
   // A removed member may run again, with a majority of its own. It comes last.
-  std::ranges::stable_partition(
-      configured, [&](const std::string& url) { return std::ranges::count(members, url) != 0; });
+  std::stable_partition(configured.begin(), configured.end(), [&](const std::string& url) {
+    return std::ranges::count(members, url) != 0;
+  });
   return configured;
 }
 
