@@ -89,7 +89,11 @@ void JobControl::pass_on(const Signal& signal) {
 Deadlines JobControl::deadlines() const {
   const UpInstant now = host_.now();  // first, so that a pause makes the end earlier
   const UpInstant end = now + host_.lease().left;
-  return {end - std::max(terms_.notice(), freeze_ahead()), end - terms_.kill_ahead() / 2, end};
+  Deadlines due{end - std::max(terms_.notice(), freeze_ahead()), end - terms_.kill_ahead() / 2,
+                end};
+  // A job that starves the keeper seldom starves both processes at the same moment.
+  if (terms_.resumes()) due.front_freezes = due.keeper_wakes + kKillAhead / 2;
+  return due;
 }
 
 Duration JobControl::step() {

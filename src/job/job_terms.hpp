@@ -60,6 +60,7 @@ struct Deadlines {
   UpInstant keeper_wakes;
   UpInstant front_acts;
   UpInstant lease_ends;
+  UpInstant front_freezes = UpInstant::never();  // before it acts, if the job may be frozen
 };
 
 }  // namespace driftlock::job

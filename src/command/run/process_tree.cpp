@@ -1,6 +1,7 @@
 #include "src/command/run/process_tree.hpp"
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -169,6 +170,11 @@ TreeActivity activity_below(pid_t root, const std::function<bool(pid_t)>& is_spa
     return false;
   });
   return activity;
+}
+
+void raise_priority(pid_t pid) {
+  for (const pid_t thread : threads_of(pid))
+    setpriority(PRIO_PROCESS, static_cast<id_t>(thread), PRIO_MIN);
 }
 
 bool has_children() {

@@ -36,4 +36,8 @@ struct TreeActivity {
 // Whether a signal has stopped the process.
 [[nodiscard]] bool is_stopped(pid_t pid);
 
+// Among hundreds of busy threads under one processor quota, a thread of the usual priority may wake
+// seconds late. Does nothing without CAP_SYS_NICE. Later children inherit the priority.
+void raise_priority(pid_t pid);
+
 }  // namespace driftlock::cli

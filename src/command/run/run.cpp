@@ -146,6 +146,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   if (child < 0) return fail("fork", std::strerror(errno));
   if (child == 0) become(settings, signals, keeper, front);
   setpgid(child, front.group);  // here too: whichever of the two is first
+  raise_priority(keeper);
   agent.follow(child);
   if (report.json()) {
     report.result({{"locked", settings.key},

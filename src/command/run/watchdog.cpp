@@ -147,7 +147,10 @@ void Watchdog::move(const job::Deadlines& deadlines) {
   if (cut_off_) cut_off_->allow_until(deadlines.lease_ends.ns);
   // The two clock readings behind a deadline make it jitter.
   const Nanoseconds before_ns = shared_->front_kills_at_ns.exchange(deadlines.front_acts.ns);
-  if (deadlines.front_acts.ns + kMillisecond < before_ns) eventfd_write(news_.get(), 1);
+  const Nanoseconds freezes_ns = shared_->front_freezes_at_ns.exchange(deadlines.front_freezes.ns);
+  if (deadlines.front_acts.ns + kMillisecond < before_ns ||
+      deadlines.front_freezes.ns < freezes_ns - kMillisecond)
+    eventfd_write(news_.get(), 1);
   const Nanoseconds at_ns = std::max(deadlines.keeper_wakes.ns, local_now_ns() + kRepeatNs);
   const itimerspec times{{0, kRepeatNs}, {at_ns / kSecond, at_ns % kSecond}};
   if (alarm_) timer_settime(*alarm_, TIMER_ABSTIME, &times, nullptr);
@@ -164,7 +167,7 @@ void Watchdog::end_job() {
     cut_off_->allow_until(0);
     reset_unsent_of(group_->descriptor());
   }
-  shared_->front_kills_at_ns = kNever;
+  shared_->front_kills_at_ns = shared_->front_freezes_at_ns = kNever;
   for (const int end : {keeper_alive_[0].get(), both_alive_[0].get(), both_alive_[1].get()})
     fcntl(end, F_SETFL, 0);
   if (alarm_) timer_delete(*alarm_);
@@ -201,7 +204,14 @@ Nanoseconds Watchdog::check(pid_t keeper) {
   const Nanoseconds at_ns = shared_->front_kills_at_ns;
   if (now_ns < at_ns) {
     forget_freeze();
-    return at_ns == kNever ? -1 : at_ns - now_ns;
+    if (at_ns == kNever) return -1;
+    const Nanoseconds freezes_ns = shared_->front_freezes_at_ns;
+    if (now_ns < freezes_ns) return std::min(at_ns, freezes_ns) - now_ns;
+    if (!is_job_frozen()) {
+      freeze_job(keeper);
+      kill(keeper, SIGCHLD);  // its next step thaws the job, if the lease is in order
+    }
+    return std::min(at_ns - now_ns, kRepeatNs);
   }
   if (const Duration overdue(now_ns - at_ns); terms_.front_freezes(overdue)) {
     freeze_job(keeper);

@@ -72,9 +72,10 @@ class Watchdog {
 
  private:
   struct Shared {
-    std::atomic<Nanoseconds> front_kills_at_ns{kNever};  // writer: the keeper
-    std::atomic<bool> has_front_killed{false};           // writer: the front
-    std::atomic<bool> is_frozen{false};                  // both set it, and the keeper clears it
+    std::atomic<Nanoseconds> front_kills_at_ns{kNever};    // writer: the keeper
+    std::atomic<Nanoseconds> front_freezes_at_ns{kNever};  // likewise
+    std::atomic<bool> has_front_killed{false};             // writer: the front
+    std::atomic<bool> is_frozen{false};                    // both set it, and the keeper clears it
   };
   using Pipe = std::array<Descriptor, 2>;
   Watchdog() = default;

@@ -182,6 +182,10 @@ void RunWorld::follow_lease() {
 void RunWorld::run_front() {
   if (is_front_dead_ || is_front_stopped()) return;
   if (now() < deadlines_.front_acts) {
+    if (now() >= deadlines_.front_freezes && !is_frozen()) {
+      freeze();
+      keeper_due_ = now();
+    }
     front_due_ = deadlines_.front_acts + Duration(random_.between(0, kWakesWithinNs));
     return;
   }
