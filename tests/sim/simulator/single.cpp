@@ -88,11 +88,12 @@ void SimSingle::crashed() {
     std::fill_n(roster_memory_.begin(), 4, std::byte{});
 }
 
-void SimSingle::reboot() {
+void SimSingle::reboot(bool has_ended_in_order) {
   events_.trace("node 1 reboots, and loses its memory");
   node_.reboot();
   roster_memory_.clear();
-  fallback_.reset();
+  // The record of an orderly end says that no fallback horizon is in use.
+  if (!has_ended_in_order || fallback_ != UpInstant{0}) fallback_.reset();
 }
 
 void SimSingle::run_on_lcore(EngineTask& task) {

@@ -19,7 +19,7 @@ class SimSingle final : private cluster::SingleHost {
 
   void start();
   void crashed();
-  void reboot();
+  void reboot(bool has_ended_in_order = false);
   // As SimNode::snapshot().
   [[nodiscard]] std::function<void()> snapshot() {
     return [this, file = kept_file_] { kept_file_ = file; };

@@ -233,7 +233,7 @@ void World::start_after(const Fault& fault, Place& place) {
         correct);
   }
   if (place.single != nullptr) {
-    place.single->reboot();
+    place.single->reboot(random.chance(0.7));
   } else {
     place.node->reboot();
   }
