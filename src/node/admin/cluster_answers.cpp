@@ -128,7 +128,7 @@ json remove(ClusterThread& cluster, std::int64_t id) {
     if (line.record.id != id) continue;
     if (line.alive || node == report.self) return {{"error", who + " runs: stop it first"}};
     if (line.slots != 0 && report.serving && std::ranges::count(report.awaited, node) == 0)
-      return {{"error", who + " still owns slots: wait until they are taken over"}};
+      return {{"error", who + " still owns slots: repeat the command once they are taken over"}};
     is_known = true;
   }
   if (!is_known) return {{"error", "there is no " + who}, {"reason", "no_such_node"}};

@@ -49,7 +49,12 @@ std::array<std::string*, 9> options_with_addresses(Options& options) {
           &options.gossip.peers,         &options.metrics.address,        &options.admin.address};
 }
 
-// The nodes' addresses, and the endpoints of an external etcd, whose hosts may be names.
+bool is_loopback(const std::string& address) {
+  return address.starts_with("127.") || address == "::1";
+}
+
+// The nodes' addresses, and the endpoints of etcd, whose hosts may be names. Loopback counts only
+// if it tells nodes apart.
 Result<std::set<std::string>> machines_of(const Backup& backup) {
   std::set<std::string> machines;
   for (const auto& [node, text] : backup.configurations) {
@@ -67,8 +72,9 @@ Result<std::set<std::string>> machines_of(const Backup& backup) {
     for (const std::string& url : split_at_commas(cluster.etcd_endpoints))
       machines.insert(url.substr(url.rfind('@') + 1));  // without a password
   }
-  std::erase_if(machines, [](const std::string& each) {
-    return each.starts_with("127.") || each == "::1" || each.find("//127.") != std::string::npos;
+  std::erase_if(machines, [&backup](const std::string& each) {
+    return (is_loopback(each) && backup.configurations.size() == 1) ||
+           each.find("//127.") != std::string::npos;
   });
   return machines;
 }
@@ -79,7 +85,7 @@ Status check_apart(const Backup& moved, const Backup& original) {
   if (!own.ok() || !others.ok()) return own.ok() ? others.error() : own.error();
   for (const std::string& other : others.value()) {
     const std::optional<SocketAddress> address = SocketAddress::parse(other);
-    if (address && kernel_has_address(address->endpoint()))
+    if (address && !is_loopback(other) && kernel_has_address(address->endpoint()))
       return Error{"this machine has the original's address " + other +
                    ", so it cannot run a copy"};
     if (!own->contains(other)) continue;
@@ -148,6 +154,12 @@ Result<Backup> relocated(Backup backup, const std::vector<std::string>& moves) {
     unused.insert(from);
   }
   if (moves.empty()) return backup;
+  const Result<std::set<std::string>> machines = machines_of(backup);
+  if (!machines.ok()) return machines.error();
+  for (const std::string& address : taken) {
+    if (machines->contains(address) && !new_addresses.contains(address))
+      return Error{"--address: " + address + " stays the address of another node"};
+  }
   for (auto& [node, text] : backup.configurations) {
     Result<Options> options = options_in(text);
     if (!options.ok()) return options.error();

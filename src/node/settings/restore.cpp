@@ -63,6 +63,17 @@ Result<Backup> backup_as_ordered(const RestoreOrder& order, const Backup& saved)
   return backup;
 }
 
+// A restore merges, so a copy would take over the files of a node that is only stopped.
+Status check_room_for_copy(const RestoreOrder& order, const Backup& copy, const Options& options) {
+  const std::string& directory = options.node.state_directory;
+  const Result<std::optional<std::string>> before = read_file_if_any(order.configuration);
+  const bool is_repeated = before.ok() && before.value() == copy.configurations.at(order.as_node);
+  std::error_code ignored;
+  if (is_repeated || !fs::exists(directory + "/life", ignored)) return done();
+  return Error{"a node has run in " + directory +
+               ", and a copy must not replace it. If that node is not needed, empty the directory"};
+}
+
 // Writes the node's files. The node's user is the owner of its state directory.
 class Restorer {
  public:
@@ -186,6 +197,10 @@ Result<std::string> restore_node(const RestoreOrder& order) {
                                       ? options_for_restore(order, backup.value())
                                       : options_in(backup->configurations.at(order.as_node));
   if (!options.ok()) return options.error();
+  if (order.is_copy) {
+    const Status vacant = check_room_for_copy(order, backup.value(), options.value());
+    if (!vacant.ok()) return vacant.error();
+  }
   std::string warnings;
   for (const std::string& wrong : order.check_addresses(options.value())) {
     if (!order.moves.empty()) return Error{wrong + ". Correct --as-node or --address"};

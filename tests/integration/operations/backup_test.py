@@ -110,6 +110,11 @@ def case_a_cluster(service: Service) -> None:
     service.stop(3)
     assert back_up(service)["without_configuration"] == [3]
     before = (service.folder / BACKUP[-1]).read_bytes()
+    for words, cause in ((["--copy"], "add --address 127.0.0.1=NEW"),
+                         (["--address=127.0.0.1=127.0.0.2"], "address of another node"),
+                         (["--copy", *(f"--address=127.0.0.{n}=127.0.1.{n}" for n in (1, 2))], "a node has run")):
+        code, said = restore(service, words=[*RESTORE[1:], *words])
+        assert code == 2 and cause in said, said
     service.etcd.stop()
     assert "no backup was made" in service.command(1, "backup", service.folder / BACKUP[-1])[1]
     assert (service.folder / BACKUP[-1]).read_bytes() == before
