@@ -39,9 +39,10 @@ def case_one_node(service):
     service.start(auth__service="shop", port__lcores=2, namespaces__rules="\n7: name=billing,\r\n  locks_max=9;\n")
     add_key(service, 1, "team", "--write", "billing", "--read", "8-9")
     team = service.client(key="team", namespace=8)
-    assert is_refused("may not", team, "report", wait=30) and not is_refused("may not", team, "report", mode="shared")
+    assert is_refused("no such right", team, "report", wait=30)
+    assert not is_refused("no such right", team, "report", mode="shared")
     assert service.ask(1, "key", "set", "team", "--write", "7,8")["rights"] == {"write": "7,8", "read": "8-9"}
-    assert not is_refused("may not", team, "report")
+    assert not is_refused("no such right", team, "report")
     assert service.ask(1, "key", "set", "first", "--watch", "*")["rights"]["write"] == "*"
 
     service.ask(1, "key", "revoke", "old")
