@@ -4,6 +4,14 @@
 #include <cmath>
 
 namespace driftlock {
+namespace {
+
+double log_odds_of(float probability) {
+  const double bounded = std::clamp<double>(probability, 1e-3, 1.0 - 1e-3);
+  return std::log(bounded / (1.0 - bounded));
+}
+
+}  // namespace
 
 TimeScale scale_of(const Growth& growth) {
   if (growth.whole_s < 150.0) return TimeScale::kSeconds;
@@ -55,24 +63,72 @@ void ForecastTally::add_failure(std::span<const StatedForecast> stated, double f
   }
   if (stated.empty()) return;
   const double excess = misses / weights - (1.0 - Forecast::kConfidence);
-  double& width = learnt_[static_cast<std::size_t>(stated.front().forecast.scale)].width;
+  double& width = learnt_for(stated.front().forecast).width;
   width = std::clamp(width * std::exp(kLearningRate * excess), 0.1, 4.0);
 }
 
-void ForecastTally::add(ForecastOutcome outcome, const Forecast& forecast) {
-  ++counts_[static_cast<std::size_t>(outcome)];
-  if (outcome == ForecastOutcome::kAverted) return;
-  expected_ += forecast.probability;
-  constexpr double kLearningRate = 0.15;
-  const double surprise = (outcome == ForecastOutcome::kRefuted ? 0.0 : 1.0) - forecast.probability;
-  double& factor = learnt_[static_cast<std::size_t>(forecast.scale)].odds_factor;
-  factor = std::clamp(factor * std::exp(kLearningRate * surprise), 0.02, 50.0);
+void ForecastTally::add_survival(std::span<const StatedForecast> stated) {
+  for (const StatedForecast& each : stated) add(ForecastOutcome::kRefuted, each.forecast);
 }
 
-float ForecastTally::calibrated(const Forecast& forecast) const {
-  const double weight =
-      learnt_[static_cast<std::size_t>(forecast.scale)].odds_factor * forecast.probability;
-  return static_cast<float>(weight / (weight + 1.0 - forecast.probability));
+// If these runs taught nothing, the node would learn only from the healthy ones, which stop growing
+// before a step-down. Its probabilities would then fall towards 0.
+void ForecastTally::add_averted(std::span<const StatedForecast> stated, const Forecast& last) {
+  for (const StatedForecast& each : stated) {
+    ++counts_[static_cast<std::size_t>(ForecastOutcome::kAverted)];
+    learnt_for(each.forecast).odds.learn(each.forecast.uncalibrated, last.probability);
+  }
+}
+
+void ForecastTally::add(ForecastOutcome outcome, const Forecast& forecast) {
+  const bool came_true = outcome != ForecastOutcome::kRefuted;
+  ++counts_[static_cast<std::size_t>(outcome)];
+  const auto index = static_cast<std::size_t>(forecast.probability * 4);
+  Quarter& quarter = quarters_[std::min(index, quarters_.size() - 1)];
+  ++quarter.scored;
+  quarter.came_true += came_true ? 1 : 0;
+  quarter.expected += forecast.probability;
+  learnt_for(forecast).odds.learn(forecast.uncalibrated, came_true ? 1.0 : 0.0);
+}
+
+double ForecastTally::expected() const {
+  double sum = 0.0;
+  for (const Quarter& each : quarters_) sum += each.expected;
+  return sum;
+}
+
+void ForecastTally::calibrate(Forecast& forecast) const {
+  forecast.uncalibrated = forecast.probability;
+  if (forecast.probability >= 1.0F) return;
+  forecast.probability =
+      learnt_[static_cast<std::size_t>(forecast.scale)].odds.apply(forecast.probability);
+}
+
+float OddsCorrection::apply(float probability) const {
+  const double corrected = (1.0 + slope_) * log_odds_of(probability) + offset_;
+  return static_cast<float>(1.0 / (1.0 + std::exp(-corrected)));
+}
+
+void OddsCorrection::learn(float probability, double failed) {
+  // The forecasts of one run have one outcome, so each counts as a part of an observation.
+  constexpr double kWeight = 0.3;
+  // Programs change, so the coefficients never become certain.
+  constexpr double kOffsetDrift = 1e-4;
+  constexpr double kSlopeDrift = 1e-5;
+  offset_variance_ = std::min(offset_variance_ + kOffsetDrift, OddsCorrection().offset_variance_);
+  slope_variance_ = std::min(slope_variance_ + kSlopeDrift, OddsCorrection().slope_variance_);
+  const double odds = log_odds_of(probability);
+  const double stated = apply(probability);
+  const double information = kWeight * stated * (1.0 - stated);
+  const double for_offset = offset_variance_ + covariance_ * odds;
+  const double for_slope = covariance_ + slope_variance_ * odds;
+  const double damping = 1.0 + information * (for_offset + for_slope * odds);
+  const double step = kWeight * (failed - stated) / damping;
+  offset_ = std::clamp(offset_ + for_offset * step, -5.0, 5.0);
+  slope_ = std::clamp(slope_ + for_slope * step, -0.7, 1.0);
+  offset_variance_ -= information * for_offset * for_offset / damping;
+  slope_variance_ -= information * for_slope * for_slope / damping;
+  covariance_ -= information * for_offset * for_slope / damping;
 }
 
 }  // namespace driftlock

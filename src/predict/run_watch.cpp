@@ -73,7 +73,7 @@ void state(std::vector<StatedForecast>& stated, const StatedForecast& now) {
 void refute_overdue(std::vector<StatedForecast>& stated, double now_s, ForecastTally& tally) {
   std::erase_if(stated, [&](const StatedForecast& each) {
     const bool is_overdue = now_s > each.at_s + 60.0 + 3.0 * each.forecast.latest_s;
-    if (is_overdue) tally.add(ForecastOutcome::kRefuted, each.forecast);
+    if (is_overdue) tally.add_survival({&each, 1});
     return is_overdue;
   });
 }
@@ -170,6 +170,7 @@ std::optional<Warning> RunWatch::follow(std::size_t resource, Experience& experi
   }
   if (followed.warned_s == 0.0) followed.warned_s = age_s();
   warning->lasted_s = static_cast<float>(age_s() - followed.warned_s);
+  followed.last = *warning->forecast;
   if (amount.share() < kExhaustedShare) {
     state(followed.stated, {age_s(), *warning->forecast});
   } else if (followed.exhausted_s == 0.0) {
@@ -212,7 +213,7 @@ std::optional<Warning> RunWatch::judge(std::size_t resource, const Experience& e
   back_off(warning, experience.runs.precedents(for_any_resource(expected, last_.program, lock_)));
   warning.is_suspect = !warning.backs_off || warning.amount.share() >= kExhaustedShare;
   // Last, since the failures of other programs must neither alert nor stop this one.
-  forecast.probability = experience.forecasts.calibrated(forecast);
+  experience.forecasts.calibrate(forecast);
   return warning;
 }
 
@@ -228,13 +229,13 @@ std::optional<Warning> RunWatch::judge_refusals(std::size_t resource, const RunM
   }
   if (is_full && (followed.had_room_s == 0.0 || age_s() - followed.had_room_s < kFullSeconds))
     return std::nullopt;
-  warning.forecast->probability = 1.0F;
+  warning.forecast->probability = warning.forecast->uncalibrated = 1.0F;
   warning.is_suspect = true;
-  // If a fresh run fails at once too, no restart helps.
   const RunRecord record = for_any_resource(record_of(warning), last_.program, lock_);
   const Precedents precedents = memory.precedents(record);
-  warning.backs_off = followed.had_room_s < kFromStartSeconds && !was_asked_ &&
-                      (precedents.stepped_down || precedents.exhausted != 0);
+  warning.fails_from_start = followed.had_room_s < kFromStartSeconds && !was_asked_ &&
+                             (precedents.stepped_down || precedents.exhausted != 0);
+  warning.backs_off = warning.fails_from_start;
   warning.is_failing = !warning.backs_off;
   return warning;
 }
@@ -317,11 +318,10 @@ void RunWatch::end(bool has_failed, Nanoseconds now_tai_ns, Experience& experien
     if (is_exhausted) {
       experience.forecasts.add_failure(followed.stated,
                                        age_s() + (is_at_limit ? -1 : 1) * kUnseenSeconds);
+    } else if (is_averted) {
+      experience.forecasts.add_averted(followed.stated, followed.last);
     } else {
-      for (const StatedForecast& each : followed.stated) {
-        experience.forecasts.add(is_averted ? ForecastOutcome::kAverted : ForecastOutcome::kRefuted,
-                                 each.forecast);
-      }
+      experience.forecasts.add_survival(followed.stated);
     }
     // A run that stepped down, or failed near a limit without a trend, proves nothing either way.
     const bool is_doubtful = is_averted || (has_failed && share >= kDoubtfulShare);

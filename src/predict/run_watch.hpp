@@ -35,7 +35,8 @@ struct Warning {
   float lasted_s = 0.0F;
   bool is_suspect = false;
   bool is_failing = false;
-  bool backs_off = false;  // an earlier run stepped down for the same reason
+  bool backs_off = false;         // an earlier run stepped down for the same reason
+  bool fails_from_start = false;  // although it replaced a run that failed, so no restart helps
 };
 
 class RunWatch {
@@ -70,11 +71,12 @@ class RunWatch {
   struct Followed {
     UsageTrend trend;
     std::vector<StatedForecast> stated;  // not scored yet
-    float limit = 0.0F;                  // when the trend began
-    double warned_s = 0.0;               // the age at which the current warning began; 0: none
-    double exhausted_s = 0.0;            // the age at which it reached the limit; 0: it has not
-    double had_room_s = 0.0;             // the last age at which nothing was refused; 0: never
-    bool is_near = false;                // the trend allows a failure within seconds
+    Forecast last;
+    float limit = 0.0F;        // when the trend began
+    double warned_s = 0.0;     // the age at which the current warning began; 0: none
+    double exhausted_s = 0.0;  // the age at which it reached the limit; 0: it has not
+    double had_room_s = 0.0;   // the last age at which nothing was refused; 0: never
+    bool is_near = false;      // the trend allows a failure within seconds
   };
 
   [[nodiscard]] double age_s() const { return last_.usage.kernel.age(); }

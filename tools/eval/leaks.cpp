@@ -1,7 +1,8 @@
 // driftlock-eval leaks: whether forecasts hold, on generated runs of seconds, minutes and hours.
 //
 // One node sees all runs, mixed. A run grows evenly, at a wandering pace or in steps. A leak dies
-// between 0.2% and 1.5% below its limit. A healthy run stops at any level below that.
+// between 0.2% and 1.5% below its limit. A healthy run stops at any level below that. The node
+// learns from a run only after its end, so no forecast is calibrated by its own outcome.
 #include <CLI/CLI.hpp>
 #include <cmath>
 #include <cstdio>
@@ -18,6 +19,7 @@ constexpr std::size_t kBands = 4;  // of the stated probability
 struct LeakOptions {
   std::uint64_t seed = 1;
   int runs = 400;
+  int earlier_runs = 100;
   double leak_share = 0.3;
 };
 
@@ -85,11 +87,12 @@ void study_leaks(const LeakOptions& options) {
   std::array<LeakScale, 3> scales{{{"seconds", 40.0}, {"minutes", 600.0}, {"hours", 43'200.0}}};
   Random random(options.seed);
   Experience experience;
-  for (int run = 0; run < options.runs; ++run) {
+  for (int run = -options.earlier_runs; run < options.runs; ++run) {
     for (LeakScale& scale : scales) {
       const bool leaks = random.chance(options.leak_share);
-      score(play(scale.length_s * std::exp2(random.both_ways()), leaks, random, experience), leaks,
-            scale);
+      const GeneratedRun played =
+          play(scale.length_s * std::exp2(random.both_ways()), leaks, random, experience);
+      if (run >= 0) score(played, leaks, scale);
     }
   }
   std::puts(
@@ -117,6 +120,9 @@ void add_leaks(CLI::App& app) {
   command->add_option("--seed", options->seed)->capture_default_str();
   command->add_option("--runs", options->runs, "for each time scale")
       ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+  command->add_option("--earlier-runs", options->earlier_runs, "that the node has seen before")
+      ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
   command->add_option("--leak-share", options->leak_share, "the share of runs that fail")
       ->check(CLI::Range(0.0, 1.0))

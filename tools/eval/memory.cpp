@@ -175,6 +175,12 @@ void replay_traces(const MemoryOptions& options) {
     const auto count = replay.forecasts().count(static_cast<ForecastOutcome>(i));
     std::fprintf(stderr, "%s %s\n", kForecastOutcomeNames[i], std::to_string(count).c_str());
   }
+  for (const ForecastTally::Quarter& each : replay.forecasts().quarters()) {
+    if (!options.forecasts || each.scored == 0) continue;
+    const auto scored = static_cast<double>(each.scored);
+    std::fprintf(stderr, "of %.0f forecasts with a mean of %.0f%%, %.0f%% came true\n", scored,
+                 100 * each.expected / scored, 100 * static_cast<double>(each.came_true) / scored);
+  }
 }
 
 }  // namespace

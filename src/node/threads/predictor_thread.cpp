@@ -11,6 +11,14 @@
 namespace driftlock {
 namespace {
 
+StepDownCauses::BySession failures_in(std::span<const ClientScore> scores) {
+  StepDownCauses::BySession causes;
+  for (const ClientScore& each : scores) {
+    if (each.is_failing && each.warning) causes[each.session_id] = failure_words(each);
+  }
+  return causes;
+}
+
 constexpr std::size_t kWorstKept = 256;
 
 std::vector<ClientScore> worst_of(const std::vector<ClientScore>& scores) {
@@ -182,10 +190,7 @@ void PredictorThread::score() {
     if (recorder_) recorder_->write(predictor_->samples());
     found.worst = worst_of(predictor_->scores());
     for (std::size_t i = 0; i < policies_.size(); ++i) {
-      for (const ClientScore& each : predictor_->scores_of(i)) {
-        if (each.is_failing && each.warning)
-          lcores_[i]->step_down_causes.note(each.session_id, failure_words(each));
-      }
+      lcores_[i]->step_down_causes.tell(*lcores_[i]->shard, failures_in(predictor_->scores_of(i)));
       policies_[i].take_failing(predictor_->scores_of(i));
     }
     // With half of all clients suspect, the node is: nobody is asked for it.

@@ -290,6 +290,41 @@ TEST_F(Runs, IntervalsComeToHoldFourOfFiveFailures) {
   EXPECT_GT(tally().count(ForecastOutcome::kRefuted), 0);
 }
 
+// One in three runs fails, whatever the uncalibrated probability says.
+TEST(Calibration, ProbabilitiesComeToMatchTheOutcomes) {
+  Random random(3);
+  ForecastTally tally;
+  for (int run = 0; run < 3000; ++run) {
+    StatedForecast stated{.forecast = {.probability = run % 2 == 0 ? 0.55F : 0.8F}};
+    tally.calibrate(stated.forecast);
+    if (random.chance(1.0 / 3)) {
+      tally.add_failure({&stated, 1}, 0.0);
+    } else {
+      tally.add_survival({&stated, 1});
+    }
+  }
+  const ForecastTally::Quarter& second = tally.quarters()[1];
+  EXPECT_GT(second.scored, 2500U);
+  EXPECT_NEAR(second.expected / static_cast<double>(second.came_true), 1.0, 0.1);
+}
+
+// Every leak steps down, so only the healthy runs have an outcome.
+TEST(Calibration, StepDownsDoNotMakeFailuresSeemRare) {
+  ForecastTally tally;
+  Forecast forecast;
+  for (int run = 0; run < 1000; ++run) {
+    forecast.probability = 0.5F;
+    tally.calibrate(forecast);
+    const StatedForecast stated{.forecast = forecast};
+    if (run % 2 == 0) {
+      tally.add_averted({&stated, 1}, {.probability = 0.9F});
+    } else {
+      tally.add_survival({&stated, 1});
+    }
+  }
+  EXPECT_NEAR(forecast.probability, 0.45, 0.05);
+}
+
 TEST_F(Runs, OnlyAQuotaThatWasCutIsAReasonToLeave) {
   const auto quota_from = [](int second, bool holds) {
     return [=](int at, ClientSample& sample) {
