@@ -163,8 +163,15 @@ class LockView {
     return limit_.was_seen_passed() || is_overlong_.load(std::memory_order_relaxed);
   }
 
-  // True at the first request.
-  [[nodiscard]] bool ask_to_step_down() { return !should_step_down_.exchange(true); }
+  // True at the first request. caller: the session's thread.
+  [[nodiscard]] bool ask_to_step_down(std::string_view cause = {}) {
+    if (should_step_down()) return false;
+    step_down_cause_ = cause;
+    should_step_down_.store(true);
+    return true;
+  }
+  // The node's words; empty if it has given none. Requires should_step_down().
+  [[nodiscard]] const std::string& step_down_cause() const { return step_down_cause_; }
   [[nodiscard]] bool should_step_down() const { return should_step_down_.load(); }
   // The request to step down is an operator's, and the node revokes the lock if it is ignored.
   void take_back() { is_taken_back_.store(true); }
@@ -209,6 +216,7 @@ class LockView {
   // Earlier leases; used by the session's thread only.
   std::vector<std::shared_ptr<LeaseView>> kept_;
   std::string name_;
+  std::string step_down_cause_;
   std::atomic<LeaseView*> lease_;
   std::atomic<bool> lost_{false};
   std::atomic<bool> should_step_down_{false};

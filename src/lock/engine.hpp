@@ -87,6 +87,12 @@ class Engine {
 
   // What the predictor wants of a session; see Suspects.
   [[nodiscard]] OrderOutcome obey(const SessionOrder& order, const ClockReading& now);
+  // Whether a client that is not suspect waits behind the claim `holder`.
+  [[nodiscard]] bool has_healthy_waiter(std::uint32_t holder) const {
+    return suspects_.has_healthy_waiter(locks().lock_of(holder), locks().claim(holder).session);
+  }
+  // See Answers::swap_causes(). The caller frees the former list.
+  void swap_step_down_causes(std::vector<FailureWords>& causes) { answers_.swap_causes(causes); }
   // An operator's order: the lock's holders, or the one with `token`, lose it at once, regardless
   // of their leases. Only a resource that checks tokens stays safe. Returns the number of revoked
   // holds.
@@ -168,6 +174,7 @@ class Engine {
   }
   [[nodiscard]] const LockTable& locks() const { return ledger_.locks; }
   [[nodiscard]] const Ledger& ledger() const { return ledger_; }
+  [[nodiscard]] const NamespaceTimes& times() const { return out_.times; }
   [[nodiscard]] HoldTrail& trail() { return ledger_.trail; }
   [[nodiscard]] const Descriptions& descriptions() const { return ledger_.descriptions; }
 

@@ -5,7 +5,6 @@
 #include <cstdint>
 
 #include "src/base/counter.hpp"
-#include "src/base/histogram.hpp"
 #include "src/lock/failover/hearing_clients.hpp"
 
 namespace driftlock {
@@ -49,8 +48,6 @@ struct EngineGauges {
   Counter ready;               // 0 while leases of the previous incarnation may run
   Counter ready_after_tai_ns;  // until then; 0: there are none
   Counter any_lock_tai_ns;     // until then, those leases hold up more than some named locks
-  SpanHistogram waited;        // time to the grant, of requests that had to wait
-  SpanHistogram held;          // time from grant to release
   HearingClients hearing;      // the clients that answers_arrived has counted
 };
 

@@ -9,8 +9,8 @@ namespace driftlock {
   const Claim& holder = locks.claim(claim);
   DRIFTLOCK_ASSERT(!holder.granted_early());
   if (key_hash == 0) key_hash = locks.hash_of(lock);
-  out_.gauges.held.record(Nanoseconds{wrapped_us(now.tai.middle()) - holder.since_us} *
-                          kMicrosecond);
+  const std::uint32_t held_us = wrapped_us(now.tai.middle()) - holder.since_us;
+  out_.times.of(locks.namespace_of(lock)).held.record(Nanoseconds{held_us} * kMicrosecond);
   const bool has_waiters = locks.has_waiters(lock);
   out_.events.add_released(key_hash, holder, now, after_early, has_waiters);
   ledger_.remove_holder(claim, how);

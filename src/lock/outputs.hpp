@@ -4,6 +4,7 @@
 
 #include "src/lock/engine_gauges.hpp"
 #include "src/lock/event_log.hpp"
+#include "src/lock/namespace_times.hpp"
 #include "src/lock/tables/losses.hpp"
 #include "src/lock/tables/push_queue.hpp"
 
@@ -15,10 +16,11 @@ struct Outputs {
         losses(ledger.options.sessions.sessions_max, ledger.options.locks.claims_max, memory),
         events(ledger.options.lock_events_max, ledger, gauges, memory) {}
 
-  EngineGauges gauges;  // for metrics
-  PushQueue pushes;     // for clients, at once
-  Losses losses;        // for clients, at their next renewal
-  EventLog events;      // for the forecast of contention
+  EngineGauges gauges;   // for metrics
+  PushQueue pushes;      // for clients, at once
+  Losses losses;         // for clients, at their next renewal
+  EventLog events;       // for the forecast of contention
+  NamespaceTimes times;  // for metrics
 };
 
 }  // namespace driftlock

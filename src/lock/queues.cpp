@@ -120,9 +120,9 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
       ledger_.begin_use(claim, HoldStep::kGranted, waited_us);
   }
   out_.gauges.grants_pushed.add();
+  out_.times.of(locks.namespace_of(lock)).waited.record(Nanoseconds{waited_us} * kMicrosecond);
   // A long waiter must renew to show that it is alive. A recent one is alive and gets a full term,
   // as does a session that never renews.
-  out_.gauges.waited.record(Nanoseconds{waited_us} * kMicrosecond);
   if (waited_us < kSecond / kMicrosecond || authority_.leases.is_fixed(waiter.session)) {
     Session& session = ledger_.sessions.at(waiter.session);
     authority_.leases.extend(session, now, session.term_us);

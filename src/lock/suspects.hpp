@@ -25,6 +25,7 @@ class Suspects {
   // how many have lost it.
   std::uint32_t take_from(std::uint32_t lock, const ClockReading& now);
 
+  [[nodiscard]] bool has_healthy_waiter(std::uint32_t lock, std::uint32_t holder_session) const;
   // Whether a lock of the policy `fence` can be taken from its holders so that the session fits.
   [[nodiscard]] bool may_take_over(std::uint32_t lock, std::uint32_t by_session,
                                    std::uint16_t wanted) const;
@@ -39,7 +40,6 @@ class Suspects {
   [[nodiscard]] OrderResult keep_term_ahead(const SessionOrder& order);
   [[nodiscard]] OrderResult ask_renewal(const SessionOrder& order);
   [[nodiscard]] OrderResult ask_to_step_down(const SessionOrder& order);
-  [[nodiscard]] bool has_healthy_waiter(std::uint32_t lock, std::uint32_t holder_session) const;
   void ask_successors(std::uint32_t session);
   void take(std::uint32_t claim, AuditEvent::Kind how, std::uint64_t by_client_id = 0);
   [[nodiscard]] std::uint32_t take_all_from(std::uint32_t session, const ClockReading& now);

@@ -267,7 +267,33 @@ def case_step_down(service):
         assert state(holder).held and client.query(name).waiters
     assert not state(unwanted).asked
     leader.wait_for("stands for it again")
-    assert service.ask(1, "history", "lead")["holds"][0].get("reason") == "stepped_down"
+    hold = service.ask(1, "history", "lead")["holds"][0]
+    assert hold.get("reason") == "stepped_down" and f"process {waiters['lead'].pid}" in hold["successor"], hold
+    logged = service.nodes[1].wait_for("a holder has stepped down.* key=lead .*")[0]
+    said = leader.wait_for("stepped down: .*")[0]
+    for words in service.command(1, "history", "lead")[1], logged, said:
+        assert "runs out of memory in" in words and "of 512 MiB in use" in words, words
+        assert f"process {waiters['lead'].pid}" in words, words
+
+
+def case_no_healthy_successor(service):
+    """Both candidates are stopped."""
+    service.start(**LONG_TERM)
+    point_at(service)
+    service.start_agent()
+    leader = command(service, "lead", "job", "--", "sh", "-c", "echo leads $$; exec sleep 600")
+    job = int(leader.wait_for(r"leads (\d+)")[1])
+    waiter = service.enter_context(Talker([*actor(WORK, "c"), "job", 0]))
+    until("the agent reports", lambda: count(service, "driftlock_sessions_with_agent") >= 2)
+    waiter.send_signal(signal.SIGSTOP)
+    service.callback(waiter.send_signal, signal.SIGCONT)
+    time.sleep(3)
+    os.kill(job, signal.SIGSTOP)
+    until("the alert's gauge rises", lambda: count(service, "driftlock_holders_without_successor") == 1)
+    assert any("no waiter is healthier" in each["text"] for each in findings(service)), findings(service)
+    assert "stepping down" not in leader.output
+    command(service, "lock", "job").wait_for("locked")
+    until("the gauge falls", lambda: count(service, "driftlock_holders_without_successor") == 0)
 
 
 def case_frozen(service):

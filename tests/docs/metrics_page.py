@@ -5,7 +5,7 @@ import re
 import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-FAMILY = re.compile(r'(counter|gauge|histogram)\([^";]*"((?:driftlock|process)_\w+)",\s*"((?:\\.|[^"\\])*)"')
+FAMILY = re.compile(r'(counter|gauge|histogram)s?\([^";]*"((?:driftlock|process)_\w+)",\s*"((?:\\.|[^"\\])*)"')
 HEAD = """# Metrics
 
 A node serves the metrics below at `/metrics`.

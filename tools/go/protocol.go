@@ -1200,16 +1200,19 @@ func decodeListReply(in []byte) (r listReply) {
 type holdNotice struct {
 	token       uint64
 	isTakenBack uint8
+	causeLength uint8
 }
 
 func (r holdNotice) put(out []byte) {
 	le.PutUint64(out[8:], r.token)
 	out[32] = r.isTakenBack
+	out[33] = r.causeLength
 }
 
 func decodeHoldNotice(in []byte) (r holdNotice) {
 	r.token = le.Uint64(in[8:])
 	r.isTakenBack = in[32]
+	r.causeLength = in[33]
 	return r
 }
 

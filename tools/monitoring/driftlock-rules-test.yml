@@ -78,6 +78,21 @@ tests:
               summary: "backup-3 (backup.py) is suspect: hold"
               description: "It holds w0; waiters: 2. `driftlock clients` at a says since when, and what the node has done."
 
+  - name: all candidates are failing
+    interval: 15s
+    input_series:
+      - series: 'driftlock_holders_without_successor{instance="a"}'
+        values: '0x4 1x8'
+    alert_rule_test:
+      - {eval_time: 1m, alertname: DriftlockNoHealthySuccessor, exp_alerts: []}
+      - eval_time: 2m
+        alertname: DriftlockNoHealthySuccessor
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: A failing holder at a stays, because no waiter is healthier
+              description: "`driftlock clients` names the holder, its lock and the resource that it lacks."
+
   - name: queues grow
     interval: 15s
     input_series:

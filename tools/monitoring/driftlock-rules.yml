@@ -215,6 +215,13 @@ groups:
           description: >-
             It holds {{ or $labels.lock "nothing" }}; waiters: {{ $value }}.
             `driftlock clients` at {{ $labels.instance }} says since when, and what the node has done.
+      - alert: DriftlockNoHealthySuccessor
+        expr: driftlock_holders_without_successor > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "A failing holder at {{ $labels.instance }} stays, because no waiter is healthier"
+          description: "`driftlock clients` names the holder, its lock and the resource that it lacks."
       - alert: DriftlockHolderHangs
         expr: max by (job, client, program, lock) (driftlock_client_finding_waiters{cause="long_wait"}) > 0
         for: 5m

@@ -8,6 +8,19 @@
 namespace driftlock::client {
 namespace {
 
+// `record`: a HoldNotice, and the records after it.
+std::string cause_in(const std::uint8_t* record, std::size_t records) {
+  std::string text;
+  for (std::size_t i = 1; i < records; ++i) {
+    const auto more = wire::load<wire::More>(record + i * wire::kRecordBytes);
+    text.append(more.body.begin(), more.body.end());
+  }
+  return text.substr(0, wire::load<wire::HoldNotice>(record).cause_length);
+}
+
+}  // namespace
+namespace {
+
 void complete(Completion& completion, const Flight& done, const wire::Reply& reply,
               const HeldLocks& held) {
   const wire::Op op = done.record.op;
@@ -285,7 +298,7 @@ void Locking::receive_notice(const wire::Reply& reply, const std::uint8_t* recor
     const HeldLock* held = held_.find(reply.token);
     if (held != nullptr && wire::as<wire::HoldNotice>(reply).is_taken_back != 0)
       held->view->take_back();
-    if (held != nullptr && held->view->ask_to_step_down())
+    if (held != nullptr && held->view->ask_to_step_down(cause_in(record, records)))
       outcomes_.tell({.kind = EventKind::kStepDown, .token = reply.token});
     return;
   }

@@ -147,6 +147,7 @@ class HistoryText {
     std::string reason = hold.contains("reason") ? shown(hold, "reason") : "";
     std::ranges::replace(reason, '_', ' ');
     if (hold.contains("cause")) reason += ": " + shown(hold, "cause");
+    if (hold.contains("successor")) reason += "; the lock went to " + shown(hold, "successor");
     const std::string state = text(hold, "state") + (reason.empty() ? "" : " (" + reason + ")");
     const Nanoseconds length_ns =
         std::max<Nanoseconds>(middle_of(ended) - middle_of(member(hold, "began")), 0);

@@ -301,6 +301,14 @@ std::optional<Signals::Arrived> pause_between_attempts(const HoldSettings& setti
   return std::nullopt;
 }
 
+void report_step_down(Client& client, const HoldSettings& settings, const std::string& cause,
+                      const Report& report) {
+  const Result<LockClaims> claims = claims_for_message(client, settings);
+  const bool is_held = claims.ok() && claims->holders != 0 && !claims->claimants.empty();
+  const std::string successor = is_held ? describe_claimant(claims->claimants.front()) : "";
+  report.note("stepped down: " + cause + (is_held ? "; the lock went to " + successor : ""));
+}
+
 Taken take(Client& client, const HoldSettings& settings, Signals& signals, const Report& report,
            Nanoseconds began_ns) {
   const bool is_limited = has_limited_wait(settings);

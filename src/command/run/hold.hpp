@@ -45,6 +45,10 @@ struct Taken {
 [[nodiscard]] Taken take(Client& client, const HoldSettings& settings, Signals& signals,
                          const Report& report, Nanoseconds began_ns);
 
+// Says who has the lock now. Call it after the release.
+void report_step_down(Client& client, const HoldSettings& settings, const std::string& cause,
+                      const Report& report);
+
 // For the answers of kept.hpp.
 [[nodiscard]] inline bool is_stored(const Result<wire::Reply>& answer) {
   return answer.ok() && answer->status == wire::Status::kOk;

@@ -172,8 +172,10 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
         kExitRunLost, "lost",
         describe_loss(outcome.lost, printable(settings.key)) + "; the command was stopped");
   }
+  const std::string cause = outcome.stepped_down ? cause_of_step_down(lock) : "";
   const Result<wire::Status> answer = client.unlock(lock);
   if (!answer.ok()) report.note(answer.error().message);
+  if (answer.ok() && outcome.stepped_down) report_step_down(client, settings, cause, report);
   if (settings.lead && outcome.stepped_down) {
     stand_again(front);
     return kExitRunLost;

@@ -165,6 +165,11 @@ void Supervisor::tell(job::Notice notice) {
   if (stderr_has_room()) report_.note(words_for(notice));
 }
 
+std::string cause_of_step_down(const Lock& lock) {
+  const std::string& cause = lock.view()->step_down_cause();
+  return cause.empty() ? "seems about to fail" : printable(cause);
+}
+
 std::string Supervisor::words_for(job::Notice notice) const {
   const std::string key = printable(lock_.key());
   switch (notice) {
@@ -174,7 +179,8 @@ std::string Supervisor::words_for(job::Notice notice) const {
       return "the command has ended; " + key +
              " stays held until its background processes end (see --children)";
     case job::Notice::kStepsDown:
-      return "the command seems about to fail, and another waits for " + key + ": stepping down";
+      return "the command " + cause_of_step_down(lock_) + ", and another waits for " + key +
+             ": stepping down";
     case job::Notice::kSuspended:
       return "suspended " + key + ": renewals are not answered, so the command is frozen";
     case job::Notice::kSuspendedWithFront:

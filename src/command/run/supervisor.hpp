@@ -20,6 +20,9 @@ namespace driftlock::cli {
 [[nodiscard]] job::Terms plan_job(Client& client, const HoldSettings& settings,
                                   const Report& report);
 
+// "runs out of memory in ...". Requires that the node has asked the lock's holder to step down.
+[[nodiscard]] std::string cause_of_step_down(const Lock& lock);
+
 class Supervisor final : private job::JobHost {
  public:
   // Takes the longest hold over from the library, which would release the lock at that time whether

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/lock/ops/bodies.hpp"
+
 namespace driftlock {
 
 using wire::Op;
@@ -133,6 +135,7 @@ bool Answers::write(const PushRef& ref, Push& push) const {
       push.reply.op = ref.what == PushRef::What::kPlace ? Op::kPlace : Op::kStepDown;
       if (ref.what == PushRef::What::kTakeBack)
         wire::as<wire::HoldNotice>(push.reply).is_taken_back = 1;
+      if (ref.what == PushRef::What::kStepDown) add_cause(session.id, push);
       push.reply.token = ref.token;
       return true;
     case PushRef::What::kEarlyGrant:
@@ -141,6 +144,16 @@ bool Answers::write(const PushRef& ref, Push& push) const {
       return claims_.early.write(ref, push);
   }
   return false;
+}
+
+void Answers::add_cause(std::uint64_t session_id, Push& push) const {
+  const auto found = std::ranges::lower_bound(causes_, session_id, {}, &FailureWords::session_id);
+  if (found == causes_.end() || found->session_id != session_id) return;
+  const std::string_view text = found->text.view();
+  push.more.fill(wire::More{});
+  push.more_count = (text.size() + kBodyBytes - 1) / kBodyBytes;
+  Bodies(push.more).append(text.data(), text.size());
+  wire::as<wire::HoldNotice>(push.reply).cause_length = static_cast<std::uint8_t>(text.size());
 }
 
 bool Answers::write_late_answer(const PushRef& ref, Push& push) const {

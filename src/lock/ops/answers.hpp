@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "src/lock/claims.hpp"
 #include "src/lock/early_grants.hpp"
@@ -24,14 +25,18 @@ class Answers {
              wire::Reply& reply) const;
   // False if the push is out of date.
   [[nodiscard]] bool write(const PushRef& ref, Push& push) const;
+  // Exchanges the causes that requests to step down state. They are sorted by session.
+  void swap_causes(std::vector<FailureWords>& causes) { causes_.swap(causes); }
 
  private:
+  void add_cause(std::uint64_t session_id, Push& push) const;
   [[nodiscard]] bool write_late_answer(const PushRef& ref, Push& push) const;
 
   const Ledger& ledger_;
   const Authority& authority_;
   const Claims& claims_;
   const TakeBacks& take_backs_;
+  std::vector<FailureWords> causes_;
 };
 
 }  // namespace driftlock

@@ -9,6 +9,7 @@
 #include <memory_resource>
 #include <vector>
 
+#include "src/base/fixed_text.hpp"
 #include "src/wire/wire.hpp"
 
 namespace driftlock {
@@ -30,6 +31,12 @@ struct PushRef {
   std::uint32_t session = 0;
   std::uint32_t sequence = 0;
   std::uint64_t token = 0;
+};
+
+// Why a session counts as failing, in words for people.
+struct FailureWords {
+  std::uint64_t session_id = 0;
+  FixedText<2 * sizeof(wire::More::body)> text;
 };
 
 class PushQueue {

@@ -11,6 +11,7 @@
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/etcd_answers.hpp"
 #include "src/node/admin/holder_answers.hpp"
+#include "src/node/admin/lock_times.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/node/findings/client_problems.hpp"
 #include "src/node/history/history_answers.hpp"
@@ -191,6 +192,10 @@ const char* action_text(OrderKind kind) {
 
 json forecasts_answer(const ForecastTally& tally) {
   json answer{{"expected", tally.expected()}};
+  for (const ForecastTally::Quarter& each : tally.quarters()) {
+    answer["quarters"].push_back(
+        {{"scored", each.scored}, {"expected", each.expected}, {"came_true", each.came_true}});
+  }
   for (std::size_t i = 0; i < kForecastOutcomeNames.size(); ++i)
     answer[kForecastOutcomeNames[i]] = tally.count(static_cast<ForecastOutcome>(i));
   return answer;
@@ -316,6 +321,7 @@ constexpr AdminCommand kAdminCommands[] = {
        return join_clients(a.view.for_peers(), a.question,
                            clients_list_answer(a.view.for_holds(), a.question));
      }},
+    {"times", always, [](const Asked& a) { return times_answer(a.view, a.question); }},
     {"clock", always, [](const Asked& a) { return clock_answer(a.view.clock); }},
     {"clocks", always, [](const Asked& a) { return clocks_answer(a.view); }},
     {"predict", [](const json& question) { return !question.contains("mode"); },
@@ -400,6 +406,7 @@ json answer_part(json question, const NodeView& view, cluster::NodeId from) {
   if (command == "rotation") return follow_rotation(view.for_settings(), question);
   if (command == "holders") return holders_part(view.for_holds(), question);
   if (command == "history") return history_part(view.for_holds(), question);
+  if (command == "times") return times_part(view);
   if (command == "clients") return clients_list_answer(view.for_holds(), question);
   const std::string action = command == "cluster" ? question.value("action", "") : "";
   const bool is_about_node = action == "remove" || action == "drain" || action == "undrain";

@@ -18,12 +18,18 @@ std::string pasteable_name(const ShortText& lock) {
 
 constexpr const char* kBacksOff = "the node backs off: an earlier run has stepped down already";
 
+bool lacks_successor(const ClientScore& score, const SessionFacts& facts) {
+  if (facts.waiters == 0 || !score.warning) return false;
+  return score.warning->fails_from_start || (score.is_failing && !facts.has_healthy_waiter);
+}
+
 std::string what_was_done(const ClientScore& score, const SessionFacts& facts,
                           PredictionMode mode) {
   const Conduct& conduct = score.conduct;
   std::string done = mode == PredictionMode::kAct ? "nothing done" : "nothing done: mode shadow";
   if (score.is_failing && mode == PredictionMode::kAct)
     done = conduct.asked_to_step_down != 0 ? "asked to step down" : "goes behind healthy waiters";
+  if (lacks_successor(score, facts)) done = "stays, because no waiter is healthier";
   if (score.warning && score.warning->backs_off) done = kBacksOff;
   if (conduct.unanswered > 0) {
     done =
@@ -63,6 +69,7 @@ ClientFinding suspect_finding(const SessionFacts& facts, const ClientScore& scor
     return finding;
   }
   finding.what = cause_words(score, finding.for_ns);
+  finding.lacks_successor = lacks_successor(score, facts);
   finding.done = what_was_done(score, facts, mode);
   if (score.warning && score.warning->cause == score.cause) finding.warning = score.warning;
   return finding;

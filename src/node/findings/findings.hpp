@@ -37,6 +37,7 @@ struct ClientFinding {
   std::vector<std::string> locks;  // the first few that it holds, those with waiters first
   std::uint32_t holds = 0;
   std::uint32_t waiters = 0;
+  bool lacks_successor = false;    // it is failing, and no waiter would do better
   std::string done;                // the node's actions
   std::optional<Warning> warning;  // if that is what the finding tells
 

@@ -62,6 +62,7 @@ std::string hold_answer(const HoldsView& view, const Tenants& tenants,
   if (is_end(hold.step)) answer.add_raw("ended", interval_answer(hold.ended));
   if (!reason_of(hold.step).empty()) answer.add("reason", reason_of(hold.step));
   if (!hold.cause().empty()) answer.add("cause", hold.cause());
+  if (!hold.successor().empty()) answer.add("successor", hold.successor());
   if (hold.suspensions != 0) answer.add("suspensions", hold.suspensions);
   if (hold.has_grant) answer.add("waited_us", hold.waited_us);
   if (!hold.has_grant) answer.add_raw("may_be_older", "true");

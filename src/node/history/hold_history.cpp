@@ -7,6 +7,7 @@
 #include "src/node/history/hold_story.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/threads/repeat.hpp"
+#include "src/wire/client_description.hpp"
 
 namespace driftlock {
 namespace {
@@ -20,6 +21,15 @@ constexpr std::chrono::milliseconds kWriteEvery{250};
 constexpr double kBatchesPerSecond = 4.0;
 constexpr double kBatchesAtOnce = 200.0;
 constexpr std::chrono::seconds kFilesAwaited{1};
+
+void log_step_down(const HoldRecord& hold) {
+  log_line(LogLevel::kInfo, "a holder has stepped down",
+           {{"namespace", std::to_string(hold.namespace_id)},
+            {"key", hold.key},
+            {"who", ClientDescription::of(hold.owner->description).for_people()},
+            {"cause", std::string(hold.cause())},
+            {"successor", std::string(hold.successor())}});
+}
 
 }  // namespace
 
@@ -124,6 +134,7 @@ void HoldHistory::read_trails() {
       }
       own_.note(hold);
       if (setup_.log) setup_.log(hold);
+      if (hold.step == HoldStep::kSteppedDown) log_step_down(hold);
     }
     if (!reader.take_loss()) continue;
     const ClockReading now = setup_.now();

@@ -87,9 +87,15 @@ std::string_view HoldRecord::cause() const {
                                         : "";
 }
 
-void HoldRecord::set_cause(const std::string& words) {
+std::string_view HoldRecord::successor() const {
+  return step == HoldStep::kSteppedDown
+             ? ClientDescription::value_in(owner->description, "successor")
+             : "";
+}
+
+void HoldRecord::explain_step_down(const std::string& cause, const std::string& successor) {
   owner = std::make_shared<HoldOwner>(*owner);
-  owner->description += "\ncause=" + words;
+  owner->description += "\ncause=" + cause + "\nsuccessor=" + successor;
 }
 
 void HoldRecord::inherit(const HoldRecord& other) {

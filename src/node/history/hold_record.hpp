@@ -36,10 +36,11 @@ struct HoldRecord {
   Nanoseconds arrived_ns = 0;     // at this node
   std::shared_ptr<HoldOwner> owner;
 
-  // Why its holder was asked to step down. It is a last line of the owner's description, which
-  // earlier releases pass on and do not show.
+  // Why its holder was asked to step down, and who got the lock. They are the last lines of the
+  // owner's description, which earlier releases pass on and do not show.
   [[nodiscard]] std::string_view cause() const;
-  void set_cause(const std::string& words);
+  [[nodiscard]] std::string_view successor() const;
+  void explain_step_down(const std::string& cause, const std::string& successor);
   // Takes over what another record of the same hold knows about its beginning.
   void inherit(const HoldRecord& other);
   // Whether the hold came from another node or incarnation, or went to one.

@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "src/wire/client_description.hpp"
+
 namespace driftlock {
 namespace {
 
@@ -39,6 +41,12 @@ std::span<const HoldEvent> TrailReader::read() {
   }
   events_.clear();
   lcore_.engine->trail().take(events_);
+  if (!asked_to_step_down_.empty() && !events_.empty()) {
+    // The grant to a successor follows a release within the lcore's turn.
+    EachIndex end_of_turn(0, {});
+    lcore_.shard->ask(end_of_turn);
+    lcore_.engine->trail().take(events_);
+  }
   find_step_downs();
   for (const HoldEvent& event : events_) {
     KnownOwner& known = owners_[event.session_id];
@@ -58,8 +66,20 @@ std::span<const HoldEvent> TrailReader::read() {
 HoldRecord TrailReader::record(const HoldEvent& event) const {
   HoldRecord hold = record_of(event, owners_.at(event.session_id).owner);
   if (hold.step == HoldStep::kSteppedDown)
-    hold.set_cause(lcore_.step_down_causes.of(event.session_id));
+    hold.explain_step_down(lcore_.step_down_causes.of(event.session_id), successor_of(event));
   return hold;
+}
+
+std::string TrailReader::successor_of(const HoldEvent& end) const {
+  const auto next = std::ranges::find_if(events_, [&](const HoldEvent& each) {
+    return each.step == HoldStep::kGranted && each.token > end.token &&
+           each.at.earliest >= end.at.earliest && each.name.namespace_id == end.name.namespace_id &&
+           std::ranges::equal(each.key(), end.key());
+  });
+  if (next == events_.end()) return "";
+  const std::string who =
+      ClientDescription::of(owners_.at(next->session_id).owner->description).for_people();
+  return who.empty() ? "client " + std::to_string(next->client_id) : who;
 }
 
 // The node repeats its request once a second. A much later release has another reason.

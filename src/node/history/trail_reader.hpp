@@ -27,6 +27,8 @@ class TrailReader {
     std::uint64_t first_read = 0;
   };
   void find_step_downs();
+  // Empty if no client has got the lock among the events that were read with `end`.
+  [[nodiscard]] std::string successor_of(const HoldEvent& end) const;
   void describe(const std::vector<std::uint64_t>& session_ids);
 
   Lcore& lcore_;

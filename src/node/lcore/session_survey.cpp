@@ -31,6 +31,7 @@ void note_holds(const Engine& engine, const Session& session, SessionFacts& fact
       if (facts.holds < facts.locks.size()) copy_name(engine, claim, facts.locks[facts.holds]);
       ++facts.holds;
       facts.waiters += locks.waiters(locks.lock_of(claim));
+      facts.has_healthy_waiter |= engine.has_healthy_waiter(claim);
     });
   }
 }

@@ -42,6 +42,7 @@ struct SessionFacts {
   std::array<ShortText, 3> locks;  // the first few; those with waiters first
   std::uint32_t holds = 0;
   std::uint32_t waiters = 0;
+  bool has_healthy_waiter = false;
   // An overlong hold: one that goes on, else one that has ended lately.
   Nanoseconds held_ns = 0;
   Nanoseconds predicted_ns = 0;

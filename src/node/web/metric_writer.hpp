@@ -54,8 +54,16 @@ class MetricWriter {
   // A family of one histogram: add its buckets in order, each with its own count, then close it
   // with what lies beyond the last and the sum of all.
   void histogram(const char* name, const char* help) {
+    histograms(name, help);
+    begin_histogram({});
+  }
+  // A family of several histograms; begin_histogram() begins each.
+  void histograms(const char* name, const char* help) {
     families_.push_back({name, help, prometheus::MetricType::Histogram, {}});
-    families_.back().metric.emplace_back();
+  }
+  void begin_histogram(const Labels& labels) {
+    prometheus::ClientMetric& series = families_.back().metric.emplace_back();
+    for (const auto& [name, text] : labels) series.label.push_back({name, text});
   }
   void bucket(std::uint64_t count, double bound_s) {
     auto& out = families_.back().metric.back().histogram;

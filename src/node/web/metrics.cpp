@@ -1,9 +1,10 @@
 #include "src/node/web/metrics.hpp"
 
+#include <algorithm>
 #include <array>
-#include <type_traits>
 #include <vector>
 
+#include "src/node/admin/lock_times.hpp"
 #include "src/node/web/metric_writer.hpp"
 #include "src/node/web/process_metrics.hpp"
 
@@ -14,35 +15,50 @@ namespace {
 // once they have happened.
 constexpr std::size_t kFirstOp = static_cast<std::size_t>(wire::Op::kOpen);
 
-// `of`: the histogram of one lcore.
-template <typename Of>
-void write_histogram(MetricWriter& out, const Lcores& lcores, const Of& of, const char* name,
-                     const char* help) {
-  using Histogram = std::remove_cvref_t<std::invoke_result_t<Of, const Lcore&>>;
-  out.histogram(name, help);
-  const auto count = [&](int bucket) {
-    return sum_of(lcores, [&](const Lcore& each) { return of(each).count(bucket); });
-  };
-  for (int i = 0; i < Histogram::kBuckets; ++i) {
-    out.bucket(count(i), seconds(Histogram::bound_ns(i)));
-  }
-  out.end_histogram(count(Histogram::kBuckets),
-                    seconds(sum_of(lcores, [&](const Lcore& each) { return of(each).sum_ns(); })));
-}
 void write_histogram(MetricWriter& out, const Lcores& lcores,
                      LatencyHistogram FastPathCounters::*histogram, const char* name,
                      const char* help) {
-  write_histogram(
-      out,
-      lcores, [histogram](const Lcore& each) -> const auto& { return each.counters.*histogram; },
-      name, help);
+  out.histogram(name, help);
+  const auto count = [&](int bucket) {
+    return sum_of(lcores,
+                  [&](const Lcore& each) { return (each.counters.*histogram).count(bucket); });
+  };
+  for (int i = 0; i < LatencyHistogram::kBuckets; ++i)
+    out.bucket(count(i), seconds(LatencyHistogram::bound_ns(i)));
+  const std::uint64_t sum_ns =
+      sum_of(lcores, [&](const Lcore& each) { return (each.counters.*histogram).sum_ns(); });
+  out.end_histogram(count(LatencyHistogram::kBuckets), seconds(sum_ns));
 }
-void write_histogram(MetricWriter& out, const Lcores& lcores,
-                     SpanHistogram EngineGauges::*histogram, const char* name, const char* help) {
-  write_histogram(
-      out, lcores,
-      [histogram](const Lcore& each) -> const auto& { return each.engine->gauges().*histogram; },
-      name, help);
+
+void write_spans(MetricWriter& out, const SpanCounts& spans) {
+  for (int i = 0; i < SpanHistogram::kBuckets; ++i)
+    out.bucket(spans.buckets[static_cast<std::size_t>(i)], seconds(SpanHistogram::bound_ns(i)));
+  out.end_histogram(spans.buckets.back(), seconds(spans.sum_ns));
+}
+
+// Kubernetes gives every series a label `namespace`, so the lock's has another name.
+void write_times(MetricWriter& out, const NodeView& view) {
+  const std::map<std::string, LockTimes> all = lock_times_of(view);
+  const auto write_each = [&](SpanCounts LockTimes::*spans) {
+    SpanCounts sum;
+    for (const auto& [name, times] : all) {
+      out.begin_histogram({{"lock_namespace", name}});
+      write_spans(out, times.*spans);
+      sum.add(times.*spans);
+    }
+    return sum;
+  };
+  out.histograms(
+      "driftlock_namespace_wait_seconds",
+      "Time from joining a lock's queue to the grant, for the first 64 namespaces in use.");
+  const SpanCounts waited = write_each(&LockTimes::waited);
+  out.histograms("driftlock_namespace_hold_seconds",
+                 "Time from a grant to its release, for the first 64 namespaces in use.");
+  const SpanCounts held = write_each(&LockTimes::held);
+  out.histogram("driftlock_wait_seconds", "Time from joining a lock's queue to the grant.");
+  write_spans(out, waited);
+  out.histogram("driftlock_hold_seconds", "How long locks were held, until they were given back.");
+  write_spans(out, held);
 }
 
 void write_operations(MetricWriter& out, const Lcores& lcores) {
@@ -122,10 +138,6 @@ void write_holds(MetricWriter& out, const Lcores& lcores) {
   out.counter("driftlock_waiters_passed_over_total",
               "Waiters that were passed over because their client is about to fail.",
               sum_of(lcores, &EngineGauges::passed_over));
-  write_histogram(out, lcores, &EngineGauges::waited, "driftlock_wait_seconds",
-                  "Time from joining a lock's queue to the grant.");
-  write_histogram(out, lcores, &EngineGauges::held, "driftlock_hold_seconds",
-                  "How long locks were held, until they were given back.");
 }
 
 void write_occupancy(MetricWriter& out, const NodeView& view) {
@@ -162,6 +174,7 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
               "Sessions ended because their key was withdrawn.",
               sum_of(lcores, &EngineGauges::sessions_withdrawn));
   write_holds(out, lcores);
+  write_times(out, view);
   out.gauge("driftlock_state_directory_trouble",
             "1 while the disk of the state directory is full, read-only or fails.",
             view.disk_trouble().empty() ? 0 : 1);
@@ -377,6 +390,9 @@ void write_forecasts(MetricWriter& out, const PredictorSummary& summary) {
 void write_findings(MetricWriter& out, const std::vector<ClientFinding>& findings,
                     bool shows_names) {
   constexpr std::size_t kSeriesMax = 32;
+  out.gauge("driftlock_holders_without_successor",
+            "Failing holders that keep a lock, because no client that waits for it is healthier.",
+            std::ranges::count_if(findings, &ClientFinding::lacks_successor));
   out.gauge("driftlock_client_finding_waiters",
             "Waiters behind a client that is suspect, or has another finding.");
   for (std::size_t i = 0; i < std::min(findings.size(), kSeriesMax); ++i) {

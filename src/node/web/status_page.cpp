@@ -25,6 +25,7 @@ constexpr std::array kSections{
     PageSection{"clocks", R"({"command": "clocks"})"},
     PageSection{"cluster", R"({"command": "cluster"})"},
     PageSection{"clients", R"({"command": "clients", "scope": "cluster", "limit": 20})", true},
+    PageSection{"times", R"({"command": "times", "scope": "cluster"})"},
     PageSection{"predict", R"({"command": "predict"})"},
 };
 

@@ -383,7 +383,10 @@ struct [[gnu::packed, gnu::may_alias]] HoldNotice {
   std::array<std::uint8_t, 16> reserved_16{};
   // 1: an operator asks for the step-down, and the node revokes the hold unless it is released
   std::uint8_t is_taken_back = 0;
-  std::array<std::uint8_t, 59> reserved_33{};
+  // of a step-down: the More records that follow have this many bytes of UTF-8, which tell people
+  // why
+  std::uint8_t cause_length = 0;
+  std::array<std::uint8_t, 58> reserved_34{};
   std::uint32_t map_version = 0;
 };
 static_assert(sizeof(HoldNotice) == 96);

@@ -1445,7 +1445,7 @@ class ListReply(NamedTuple):
         return cls._make(values)
 
 
-HOLD_NOTICE_LAYOUT = struct.Struct("<BBBBIQ16xB59xI")
+HOLD_NOTICE_LAYOUT = struct.Struct("<BBBBIQ16xBB58xI")
 
 
 class HoldNotice(NamedTuple):
@@ -1457,6 +1457,7 @@ class HoldNotice(NamedTuple):
     sequence: int = 0
     token: int = 0
     is_taken_back: int = 0
+    cause_length: int = 0
     map_version: int = 0
 
     def pack(self) -> bytes:

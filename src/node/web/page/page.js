@@ -284,7 +284,8 @@ function show_holds(answer) {
     const length = hold.ended && Math.max(0, (exact ? middle(hold.ended) : hold.ended.earliest_ns) - middle(hold.began));
     return {
       at: middle(hold.began), from: (hold.may_be_older ? "by " : "") + date(middle(hold.began)), lock: name_of(hold),
-      what: who(hold) + (hold.reason ? `, ${hold.reason.replaceAll("_", " ")}` : "") + (hold.count > 1 ? `, ${count(hold.count)} short holds` : "") +
+      what: who(hold) + (hold.reason ? `, ${hold.reason.replaceAll("_", " ")}` : "") + (hold.cause ? `: ${hold.cause}` : "") +
+        (hold.successor ? `; the lock went to ${hold.successor}` : "") + (hold.count > 1 ? `, ${count(hold.count)} short holds` : "") +
         (hold.nodes?.length > 1 ? `, moved from node ${hold.nodes.join(" to ")}` : ""),
       length: hold.ended && (exact && !hold.may_be_older ? "" : "at least ") + duration(length),
       waited: hold.may_be_older ? "?" : hold.waited_us ? duration(hold.waited_us * 1e3) : "no", token: hold.token, state: hold.state,
@@ -346,6 +347,17 @@ function show_clients(answer) {
   })));
 }
 
+function show_times(answer) {
+  const up_to = (spans, name) => (!spans.count ? "" : spans[name] ? `≤ ${duration(spans[name])}` : "over an hour");
+  const columns = (title, kind) => [
+    [title, (row) => count(row[kind].count), "number"],
+    ["median", (row) => up_to(row[kind], "p50_max_ns"), "number wide-only"],
+    ["99%", (row) => up_to(row[kind], "p99_max_ns"), "number"],
+  ];
+  listing("times", answer, [["namespace", (row) => row.of], ...columns("waits", "waited"), ...columns("holds", "held")],
+    (answer.times ?? []).filter((row) => row.waited.count + row.held.count), "No lock has been released yet.");
+}
+
 function show_prediction(answer) {
   if (!unhide("predict", answer)) return;
   facts(by_id("predict-facts"), [["mode", answer.mode], ["locks revoked", count(answer.revoked)],
@@ -365,6 +377,7 @@ async function refresh() {
     show_hot(state.waiting);
     show_clocks(state.clocks);
     show_cluster(state.cluster, state.status);
+    show_times(state.times);
     show_prediction(state.predict);
     await refresh_search(state);
     await refresh_history();
