@@ -2,6 +2,7 @@
 """Real processes that fail, beside healthy ones. docs/prediction-measurements.md has the figures.
 
 programs: Redis, memcached, sort, a JVM, Node, Go and others under `lead`: who is named, and who is stopped.
+leaders:  three replicas of a scheduler, one with a fault: failed jobs with prediction, without it, and with etcd.
 replicas: fleets with one odd replica: the sum, the forest and the SVM at equal false alarms.
 warnings: a large fleet of clients that die in seven ways: how long before their failure they are named.
 takeover: prediction against fixed leases: time to the next grant, and wrong revocations.
@@ -17,13 +18,14 @@ import signal
 import sys
 
 import fleet
+import leaders
 import programs
 import replicas
 import tables
 import takeover
 from stage import Stage
 
-MINUTES = {"programs": 10, "replicas": 5, "warnings": 25, "takeover": 4}
+MINUTES = {"programs": 10, "leaders": 5, "replicas": 5, "warnings": 25, "takeover": 4}
 
 
 def parse() -> argparse.Namespace:
@@ -35,7 +37,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--clients", type=int, default=1800, help="warnings: healthy ones [%(default)s]")
     parser.add_argument("--each", type=int, help="faults of each kind [replicas: 2, warnings: 12]")
     parser.add_argument("--fleet", type=int, default=10, help="replicas: in each fleet [%(default)s]")
-    parser.add_argument("--minutes", type=float, help="4 at least [programs: 10, replicas: 5, warnings: 25]")
+    parser.add_argument("--minutes", type=float, help="4 at least [programs: 10, warnings: 25, others: 5]")
     parser.add_argument("--rounds", type=int, default=4, help="takeover: of 80 s each [%(default)s]")
     parser.add_argument("--seed", type=int, default=1)
     given = parser.parse_args()
@@ -55,8 +57,8 @@ def parse() -> argparse.Namespace:
         parser.error("network namespaces and control groups need root")
     if given.what == "programs" and not (given.build / "tools/portable/libdriftlock_jni.so").exists():
         parser.error(f"the JVM client is not built: run `ninja -C {given.build} portable`")
-    workloads = ["redis-server", "memcached", "javac", "node", "go"] if given.what == "programs" else []
-    for program in ["ip", "nft", *workloads]:
+    workloads = {"programs": ["redis-server", "memcached", "javac", "node", "go"], "leaders": ["etcd", "etcdctl"]}
+    for program in ["ip", "nft", *workloads.get(given.what, [])]:
         if not shutil.which(program):
             parser.error(f"{program} is not installed: `tools/install scenarios` does that")
     return given
@@ -71,6 +73,8 @@ def main() -> None:
             stage.set_up()
             if given.what == "takeover":
                 return print(takeover.compare(stage, given.rounds, given.seed))
+            if given.what == "leaders":
+                return print(leaders.run(stage, length_s))
             if given.what == "programs":
                 return print(programs.run(stage, length_s, given.seed))
             if given.what == "replicas":
