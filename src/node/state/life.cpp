@@ -22,6 +22,7 @@
 
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
+#include "src/base/printable.hpp"
 #include "src/clock/published_steps.hpp"
 #include "src/cluster/single/single_node.hpp"
 #include "src/lock/failover/tokens.hpp"
@@ -51,6 +52,12 @@ Status damaged(const std::string& path) {
                " is damaged. It holds the epoch, without which fencing tokens could fall: put a "
                "line `epoch N horizon_tai_ns 0` into it, with N above every epoch used so far, "
                "after every lease has run out"};
+}
+
+// A release writes `needs VERSION` if earlier releases cannot serve its state safely.
+Status too_new(const std::string& path, const std::string& version) {
+  return Error{path + " was written by a later release, and needs driftlock " + printable(version) +
+               " or later. To go back to this release, restore a backup that it has made"};
 }
 
 // This directory on this machine, since that was started: a copy lies elsewhere. Empty: not known.
@@ -359,6 +366,7 @@ Status Life::read() {
     if (word == "tokens") tokens_end_ = std::strtoull(value.c_str(), nullptr, 10);
     if (word == "outdated") may_be_outdated_ = true;
     if (word == "ended") ended = true;
+    if (word == "needs") return too_new(path, value);
     if (word == "place") place = value;
     if (word == "home") home = std::strtoull(value.c_str(), nullptr, 10);
     if (word == "map_version") map_version_before_ = std::strtoull(value.c_str(), nullptr, 10);

@@ -33,6 +33,14 @@ TEST_F(LifeTest, TheEpochRisesAndTheSecretsStay) {
   EXPECT_NE(first.ticket_key, SecretKey{});
 }
 
+TEST_F(LifeTest, AStateThatNeedsALaterReleaseIsRefused) {
+  ASSERT_TRUE(Life::begin(directory_).ok());
+  std::ofstream(directory_ + "/life") << "epoch 7 horizon_tai_ns 0 needs 9.1.0\n";
+  const Result<std::unique_ptr<Life>> life = Life::begin(directory_);
+  ASSERT_FALSE(life.ok());
+  EXPECT_NE(life.error().message.find("needs driftlock 9.1.0"), std::string::npos);
+}
+
 TEST_F(LifeTest, ItsDirectoryIsItsOwnersAlone) {
   ASSERT_TRUE(Life::begin(directory_).ok());
   EXPECT_EQ(std::filesystem::status(directory_).permissions(), std::filesystem::perms::owner_all);
