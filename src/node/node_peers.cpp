@@ -111,6 +111,7 @@ Status Node::open_cluster() {
        .tokens_end = life_->tokens_end(),
        .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
        .voters = former_peers_.voters(),
+       .service = former_peers_.service(),
        .steps = life_->steps_before(),
        .horizon_written_ns = life_->written_before_boot(),
        .may_be_outdated = life_->may_be_outdated(),

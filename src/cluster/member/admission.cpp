@@ -163,6 +163,7 @@ void Admission::begin_join(const ClockReading& now) {
       map_for_join(map_, has_map, self_, given.leases_until_ns, past_);
   CoordinatorRequest& request = tenure_.write_record(Purpose::kJoin, now);
   request.puts.push_back({context_.keys.identity(self_.id), encode(context_.identity), 0});
+  context_.service.add_to_join(request);
   if (joining_.announced(self_.id, 0))
     request.deletes.push_back(context_.keys.announcement(self_.id));
   if (map) requests_.put_map(*map, request, now);

@@ -59,7 +59,8 @@ void Member::answered(const CoordinatorAnswer& answer) {
   const ClockReading now = context_.now();
   tenure_.check_lease(now);
   if (answer.id == 0) {
-    if (context_.phase != MemberPhase::kPutBack && context_.time.has_begun()) absorb(answer);
+    const bool listens = context_.phase != MemberPhase::kPutBack && context_.time.has_begun();
+    if (listens && context_.service.trusts_coordinator()) absorb(answer);
     return;
   }
   const std::optional<PendingRequest> asked = requests_.pending().answered(answer);
@@ -71,6 +72,7 @@ void Member::answered(const CoordinatorAnswer& answer) {
     if (asked->purpose == Purpose::kRenew) ++context_.counters.renewals_failed;
     return;
   }
+  if (!context_.service.accept(answer)) return keep_out_of_other_service(now);
   if (now.state != ClockState::kLost && requests_.was_away(now)) {
     tenure_.quorum().begin_round();
     // Peers may have rejoined meanwhile, in a state that a second restore has erased.
@@ -86,6 +88,16 @@ void Member::answered(const CoordinatorAnswer& answer) {
   if (has_gone_back(*asked, answer)) return context_.was_put_back();
   settle(*asked, answer, now);
   tenure_.check_lease(now);
+}
+
+void Member::keep_out_of_other_service(const ClockReading& now) {
+  context_.notes.answered();
+  context_.notes.kept_out(
+      "this node does not join: its etcd belongs to another service, such as a restored copy of "
+      "this one. Correct cluster.etcd_endpoints. If the node is meant to join that service, remove "
+      "the file `service` from its state directory, and restart it",
+      true);
+  context_.due.request_ns = saturating_add(now.tai.middle(), kSecond);
 }
 
 void Member::absorb(const CoordinatorAnswer& answer) {
@@ -119,6 +131,7 @@ void Member::settle(const PendingRequest& asked, const CoordinatorAnswer& answer
   if (answer.succeeded && joins) {
     context_.phase = MemberPhase::kMember;
     context_.past.skips_epochs = false;
+    context_.service.joined();
     view_.told_renewals().joined(now.state == ClockState::kLost ? kNever : now.tai.latest);
     context_.time.forget(context_.self.id);  // the predecessor
     context_.notes.joined();

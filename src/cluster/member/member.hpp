@@ -51,6 +51,7 @@ class Member {
   [[nodiscard]] Nanoseconds serve_until() const { return tenure_.serve_until(); }
   [[nodiscard]] Nanoseconds horizon() const { return tenure_.lease().horizon(); }
   [[nodiscard]] const TokenFloor& tokens() const { return context_.tokens; }
+  [[nodiscard]] const ServiceIdentity& service() const { return context_.service; }
   // The highest epoch that the node has heard of.
   [[nodiscard]] std::uint32_t highest_epoch() const { return context_.past.highest_epoch; }
 
@@ -93,6 +94,7 @@ class Member {
  private:
   void act_as_member(const ClockReading& now);
   [[nodiscard]] bool try_removal(NodeId node, const ClockReading& now);
+  void keep_out_of_other_service(const ClockReading& now);
   void absorb(const CoordinatorAnswer& answer);
   void follow_map();
   void settle(const PendingRequest& asked, const CoordinatorAnswer& answer,

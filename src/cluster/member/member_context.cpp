@@ -19,7 +19,8 @@ MemberContext::MemberContext(MemberOptions its_options, const Incarnation& incar
       identity(incarnation.identity),
       self(incarnation.record),
       past{.highest_epoch = incarnation.epoch_seen, .map_version = incarnation.map_version},
-      tokens(incarnation) {
+      tokens(incarnation),
+      service(keys, incarnation) {
   DRIFTLOCK_ASSERT(self.id != 0 && self.shards != 0 && identity.known());
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
   self.grace_ns = options.grace_ns;

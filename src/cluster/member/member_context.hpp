@@ -8,6 +8,7 @@
 
 #include "src/cluster/member/known_past.hpp"
 #include "src/cluster/member/member_options.hpp"
+#include "src/cluster/member/service_identity.hpp"
 #include "src/cluster/member/token_floor.hpp"
 #include "src/cluster/notes.hpp"
 #include "src/cluster/records/store_keys.hpp"
@@ -81,6 +82,7 @@ struct MemberContext {
   Due due;
   KnownPast past;
   TokenFloor tokens;
+  ServiceIdentity service;
   Notes notes;
   MemberCounters counters;
 };

@@ -55,7 +55,8 @@ struct Incarnation {
   // Nothing shows that the state directory is the newest. It may be a snapshot, or that of a
   // machine which was rebuilt.
   bool may_be_outdated = false;
-  bool needs_lanes = false;  // see TokenStart
+  bool needs_lanes = false;   // see TokenStart
+  std::uint64_t service = 0;  // see ServiceIdentity
 };
 
 // The node writes these values to its state directory, for its next Incarnation.

@@ -10,6 +10,7 @@ member_sources = files(
   'peers.cpp',
   'pending_requests.cpp',
   'promises.cpp',
+  'service_identity.cpp',
   'slot_giver.cpp',
   'store_requests.cpp',
   'store_view.cpp',

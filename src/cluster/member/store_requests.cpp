@@ -51,6 +51,7 @@ CoordinatorRequest& StoreRequests::ask(Purpose purpose, const ClockReading& now)
   open.map_version = context_.past.map_version;
   open.outdated = context_.past.is_ahead_of(view_.map().version);
   request.then = request.otherwise = {keys_.map(), keys_.map_written(), keys_.nodes(), identity};
+  if (purpose == Purpose::kRead && !context_.is_member()) request.then.push_back(keys_.service());
   if (purpose == Purpose::kRead) return request;
   DRIFTLOCK_ASSERT(context_.is_member() || context_.phase == MemberPhase::kJoining);
   request.then = {keys_.nodes(), identity};  // the map is the old one, or this request's

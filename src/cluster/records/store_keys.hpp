@@ -20,6 +20,8 @@ struct StoreKeys {
   [[nodiscard]] std::string identity(NodeId id) const {
     return prefix + "identities/" + std::to_string(id);
   }
+  // A decimal number: see ServiceIdentity.
+  [[nodiscard]] std::string service() const { return prefix + "service"; }
   [[nodiscard]] std::string announcements() const { return prefix + "joining/"; }
   [[nodiscard]] std::string announcement(NodeId id) const {
     return announcements() + std::to_string(id);

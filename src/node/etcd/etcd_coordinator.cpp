@@ -69,7 +69,7 @@ std::string trouble_of(const HttpResponse& response, bool grpc) {
 }
 
 std::string with_advice(const std::string& trouble, bool is_own) {
-  if (says(trouble, {"space exceeded"})) return trouble + "; " + kEtcdFullAdvice;
+  if (says(trouble, {"space exceeded"})) return trouble + "; " + etcd_full_advice(is_own);
   if (is_own) return trouble + "; see `systemctl status driftlock-etcd` on each node";
   if (says(trouble, {"permission denied"}))
     return trouble + "; the node's user needs readwrite on the prefix /driftlock/";
@@ -351,11 +351,11 @@ void EtcdCoordinator::compact(std::int64_t revision) {
 std::string EtcdCoordinator::warning() const {
   if (space_.nearly_full()) {
     return "etcd has used " + std::to_string(space_.percent()) +
-           "% of its quota, at which it refuses all writes: " + kEtcdFullAdvice;
+           "% of its quota, at which it refuses all writes: " + etcd_full_advice(options_.is_own);
   }
   if (space_.room() != cluster::StoreRoom::kPlenty)
     return std::string("etcd has little room, so kept locks and values are stored slowly: ") +
-           kEtcdFullAdvice;
+           etcd_full_advice(options_.is_own);
   if (why_not_compacted_.empty()) return "";
   const bool needs_root = says(why_not_compacted_, {"permission denied"});
   return "etcd's history cannot be compacted, so etcd will fill up (" + why_not_compacted_ +

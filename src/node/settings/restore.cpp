@@ -12,6 +12,7 @@
 #include "src/node/settings/cluster_keyring.hpp"
 #include "src/node/settings/node_settings.hpp"
 #include "src/node/settings/relocation.hpp"
+#include "src/node/state/former_peers.hpp"
 #include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
 
@@ -95,6 +96,7 @@ class Restorer {
       status = put(options_.cluster.key_file, backup_.cluster_key, 0600);
     if (status.ok()) status = put(options_.auth.keys_file, backup_.keys_file, 0600);
     std::error_code error;
+    fs::remove(directory_ + "/" + FormerPeers::kServiceFile, error);  // a restore is a new service
     for (const fs::directory_entry& each : fs::directory_iterator(directory_, error)) {
       if (const Status given = give_to_node(each.path()); status.ok()) status = given;
     }

@@ -32,6 +32,7 @@ class EtcdCopy {
 
   // Reads the copy if it has changed, and writes it if it lacks something. It waits only briefly.
   void turn() {
+    if (!view_.cluster->report().trusts_etcd) return;
     has_served_ = has_served_ || view_.cluster->report().serving;
     for (int requests = 0; requests < 2; ++requests) {
       if (!answer_.valid()) ask();

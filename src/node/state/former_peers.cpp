@@ -56,6 +56,9 @@ FormerPeers::FormerPeers(const Options& options)
     : directory_(options.node.state_directory), cluster_(cluster_of(options)) {}
 
 Status FormerPeers::check() {
+  const std::string service_path = directory_ + "/" + kServiceFile;
+  if (std::ifstream file(service_path); file && !(file >> service_))
+    return Error{service_path + " is damaged. If cluster.etcd_endpoints is right, remove the file"};
   const std::string path = directory_ + "/" + kPeersFile;
   std::ifstream file(path);
   std::string former;
@@ -110,6 +113,9 @@ void FormerPeers::record_voters(const cluster::Voters& voters) {
 
 void FormerPeers::record(const ClusterReport& report) {
   if (report.self != 0) record_voters(report.voters);  // 0: the cluster thread has not reported yet
+  if (report.service != 0 && report.service != service_ &&
+      replace_secret_file(directory_, kServiceFile, std::to_string(report.service) + "\n").ok())
+    service_ = report.service;
   if (report.map.version == 0) return;
   // A stopped node has no record. Its address is kept for as long as it has a vote.
   if (report.voters.size() < report.nodes.size()) peers_.clear();

@@ -98,7 +98,7 @@ ClusterThread::ClusterThread(const Parts& parts, EtcdOptions etcd)
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
              parts.tokens_end, parts.unknown_leases_ns, parts.voters, parts.steps,
-             parts.horizon_written_ns, parts.may_be_outdated},
+             parts.horizon_written_ns, parts.may_be_outdated, false, parts.service},
             engines_of(parts.lcores), *this) {}
 
 }  // namespace driftlock

@@ -192,6 +192,8 @@ void ClusterThread::publish() {
     for (const cluster::SlotEntry& slot : report_.map.slots) ++slots_[slot.owner.node];
   }
   report_.voters = member.tenure().quorum().voters();
+  report_.service = member.service().number();
+  report_.trusts_etcd = member.service().trusts_coordinator();
   report_.awaited = member.take_over().awaited();
   report_.nodes.clear();
   report_.nodes.push_back(

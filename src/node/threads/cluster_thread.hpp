@@ -53,6 +53,8 @@ struct ClusterReport {
   Nanoseconds etcd_round_trip_ns = 0;
   std::vector<NodeLine> nodes;  // this one first
   cluster::Voters voters;
+  std::uint64_t service = 0;             // see cluster::ServiceIdentity
+  bool trusts_etcd = false;              // likewise
   std::vector<cluster::NodeId> awaited;  // see TakeOver::awaited()
   cluster::SlotMap map;
   cluster::Member::Counters counters;
@@ -79,6 +81,7 @@ class ClusterThread final : private cluster::ClusterHost {
     std::uint64_t tokens_end = 0;  // see cluster::Incarnation
     Nanoseconds unknown_leases_ns = 0;
     cluster::Voters voters;
+    std::uint64_t service = 0;
     cluster::RecentSteps steps;
     Nanoseconds horizon_written_ns = 0;
     bool may_be_outdated = false;

@@ -73,7 +73,7 @@ void SimMember::started() {
       cluster::Incarnation{record_of(id_, plan_, node_), identity, past.epoch, past.map_version,
                            past.tokens_end, is_doubted ? plan_.options.member.term_default_ns : 0,
                            voters_, node_.steps_before(), node_.written_before_boot(),
-                           node_.may_be_outdated()},
+                           node_.may_be_outdated(), false, service_},
       std::vector{lcore}, host);
   store_.watch(plan_.index, thread_.life());
   blocked_ = false;
@@ -118,6 +118,7 @@ void SimMember::ask_coordinator(const cluster::CoordinatorRequest& request) {
 void SimMember::remember(const cluster::Remembered& past, Nanoseconds horizon_of_peers_ns) {
   node_.need_horizon(horizon_of_peers_ns);
   node_.remember(past);
+  service_ = member()->service().number();
   if (voters_ != member()->tenure().quorum().voters())
     voters_ = member()->tenure().quorum().voters();
 }

@@ -34,8 +34,8 @@ class SimMember final : private cluster::ClusterHost {
   void crashed();
   // As SimNode::snapshot().
   [[nodiscard]] std::function<void()> snapshot() {
-    return [this, disk = std::tuple(has_started_, voters_)] {
-      std::tie(has_started_, voters_) = disk;
+    return [this, disk = std::tuple(has_started_, voters_, service_)] {
+      std::tie(has_started_, voters_, service_) = disk;
     };
   }
   // Called if the daemon has ended by itself and is to be started again.
@@ -111,6 +111,7 @@ class SimMember final : private cluster::ClusterHost {
   std::uint64_t home_;
   bool has_started_ = false;
   cluster::Voters voters_;
+  std::uint64_t service_ = 0;
 
   std::optional<cluster::ClusterNode> cluster_node_;
   NodeThread thread_;

@@ -203,6 +203,8 @@ CLUSTER_MUTATIONS = [
         (JOIN, "  date_past(now);", "  if (!MUTANT) date_past(now);")]),
     ("other-coordinator-joined", "a node takes another coordinator for a restored one, though its peers renew", [
         (JOIN, "if (vouched_ns && has_peer_elsewhere())", "if (!MUTANT && vouched_ns && has_peer_elsewhere())")]),
+    ("other-service-joined", "a node joins the coordinator of a restored copy of its service", [
+        ("src/cluster/member/service_identity.cpp", "trusts_ = trusts_ ||", "trusts_ = MUTANT || trusts_ ||")]),
     ("told-renewal-ignored", "a node joins a copy of the coordinator that has the same map", [
         ("src/cluster/member/told_renewals.cpp", "return found == told_.end() ? 0",
          "return MUTANT || found == told_.end() ? 0")]),
@@ -259,6 +261,7 @@ UNIT_TESTS = {
     "yields-before-it-is-stored": "EngineResume.*",
     "forced-before-it-is-stored": "*ForcedHold.*",
     "other-coordinator-joined": "*TwoStores.*",
+    "other-service-joined": "TwoServices.*",
     "told-renewal-ignored": "*TwoStores.*",
     "doubtful-hold-recorded": "EngineResume.*",
     "restored-record-believed": "EngineResume.*",

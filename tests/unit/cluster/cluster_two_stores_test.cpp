@@ -124,5 +124,56 @@ TEST_P(LostMachines, StopServingOnceTheyHearTheSurvivor) {
   expect_only_the_survivor();
 }
 
+// A service at other addresses, with the same node ids and a newer map.
+MemoryStore store_of_a_copy() {
+  ClusterWorld copy(2);
+  for (int restart = 0; restart < 10; ++restart) {
+    copy.run(kSecond);
+    copy.start(0);
+  }
+  copy.run(kSecond);
+  MemoryStore store = copy.save_store();
+  const StoreKeys keys{copy.options.prefix};
+  CoordinatorRequest request;
+  request.puts = {{keys.service(), "7000", 0}};
+  for (std::size_t node = 0; node < 2; ++node) {
+    NodeRecord record = copy.member(node).self();
+    record.peer_ipv4 += 100;
+    request.puts.push_back({keys.node(record.id), encode(record), 0});
+  }
+  static_cast<void>(store.apply(request));
+  return store;
+}
+
+TEST(TwoServices, ANodeTakesNothingFromTheCoordinatorOfACopy) {
+  ClusterWorld world(3);
+  world.run(3 * kSecond);
+  const std::uint64_t service = world.member(2).service().number();
+  EXPECT_TRUE(service != 0 && service == world.member(0).service().number());
+  world.set_other_store(store_of_a_copy());
+  world.node(2).uses_other_store = true;
+  world.start(2);
+  world.run(20 * kSecond);
+  EXPECT_NE(world.member(2).trouble().find("another service"), std::string::npos)
+      << world.describe();
+  world.node(2).uses_other_store = false;
+  world.start(2);
+  EXPECT_TRUE(world.run(20 * kSecond, [&] { return world.served(2) != 0; })) << world.describe();
+  EXPECT_EQ(world.member(0).counters().put_backs, 0U);
+}
+
+TEST(TwoServices, ANodeJoinsAServiceThatWasRebuiltAtKnownAddresses) {
+  ClusterWorld world(3);
+  world.run(3 * kSecond);
+  MemoryStore store = world.save_store();
+  CoordinatorRequest request;
+  request.puts = {{StoreKeys{world.options.prefix}.service(), "7000", 0}};
+  static_cast<void>(store.apply(request));
+  world.put_back_store(store);
+  world.start(2);
+  EXPECT_TRUE(world.run(20 * kSecond, [&] { return world.served(2) != 0; })) << world.describe();
+  EXPECT_EQ(world.member(2).service().number(), 7000U);
+}
+
 }  // namespace cluster_two_stores_test
 }  // namespace driftlock::test

@@ -79,7 +79,12 @@ class ClusterWorld {
                     node.map_seen,
                     0,
                     0,
-                    node.member ? node.member->tenure().quorum().voters() : Voters{}},
+                    node.member ? node.member->tenure().quorum().voters() : Voters{},
+                    {},
+                    0,
+                    false,
+                    false,
+                    node.member ? node.member->service().number() : 0},
         [this, index] { return reading(nodes_[index]); }, [this] { return now_ns; });
     node.running = true;
   }
