@@ -29,7 +29,7 @@ constexpr CommandUse kCommandUses[] = {
     {"holders history top", "", Reach::kQuestion, true},
     {"take-back force-release", "", Reach::kOrder, true},
     {"cluster", "where", Reach::kQuestion, true},
-    {"cluster", "init etcd", Reach::kHost, false},
+    {"cluster", "init etcd compact", Reach::kHost, false},
     {"cluster", "add drain undrain move remove rotate-key", Reach::kOrder, false},
     {"key namespace predict", "add set revoke off shadow act", Reach::kOrder, false},
     {"log-level reload-keys backup", "", Reach::kOrder, false},

@@ -297,7 +297,8 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
     return report.fail(kExitUsage, "usage",
                        "cluster [init | add | nodes | slots | epochs | where LOCK | busiest | "
                        "settled | drain [NODE] | "
-                       "undrain [NODE] | move FIRST[-LAST] NODE | remove NODE | rotate-key]");
+                       "undrain [NODE] | move FIRST[-LAST] NODE | remove NODE | rotate-key | "
+                       "compact]");
   }
   if (const int code = check_drained_node(settings, *question, report); code != kExitOk)
     return code;
@@ -352,7 +353,7 @@ void add_cluster_command(CommandSyntax& parent) {
   line.flag("--clocks", own.clocks, "everyone's clocks instead");
   add_init_command(line);
   add_node_command(line);
-  add_etcd_command(line);
+  add_etcd_commands(line);
 }
 
 }  // namespace driftlock::cli

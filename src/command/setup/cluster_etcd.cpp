@@ -1,5 +1,6 @@
 // `driftlock cluster etcd`: renews this node's certificate, joins the cluster's own etcd if
 // necessary, and becomes the program etcd. The unit driftlock-etcd runs it.
+// `driftlock cluster compact`: frees the space of that etcd.
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <netdb.h>
@@ -7,6 +8,7 @@
 #include <sys/stat.h>
 
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <thread>
 
 #include "hw/os/descriptor.hpp"
@@ -187,15 +189,8 @@ Error become_etcd(const OwnEtcd& etcd, EtcdFlags words) {
   return errno_error("cannot run etcd, which is in Debian's package etcd-server");
 }
 
-Status run_member(const std::string& config, const Report& report) {
-  Options options = default_options();
-  if (const auto wrong = read_options_file(options, config); !wrong.empty())
-    return Error{joined(wrong, "; ")};
+Status run_member(const Options& options, const EtcdOptions& client, const Report& report) {
   const OwnEtcd etcd(options.cluster);
-  if (!etcd.is_used())
-    return Error{config + " has no cluster.etcd_authority_file, so this node runs no etcd"};
-  const Result<EtcdOptions> client = etcd_options(options.cluster);
-  if (!client.ok()) return client.error();
   const std::string& directory = options.cluster.etcd_directory;
   mkdir(directory.c_str(), 0700);
   const Descriptor lock(open(directory.c_str(), O_RDONLY | O_DIRECTORY));  // etcd inherits it
@@ -207,7 +202,7 @@ Status run_member(const std::string& config, const Report& report) {
     return Error{"a member of etcd already runs in " + directory};
   chmod(etcd.data_directory().c_str(), 0700);  // as etcd demands
   if (Status renewed = renew_certificate(options.cluster); !renewed.ok()) return renewed;
-  MemberStart start(options.cluster, client->endpoints);
+  MemberStart start(options.cluster, client.endpoints);
   Result<EtcdFlags> flags = start.decide();
   for (; !flags.ok(); flags = start.decide()) {
     report.note("waiting to join: " + flags.error().message);
@@ -218,17 +213,46 @@ Status run_member(const std::string& config, const Report& report) {
   return done();
 }
 
-}  // namespace
+Status compact(const Options& options, const EtcdOptions& client, const Report& report) {
+  if (access(client.tls.key.c_str(), R_OK) != 0)
+    return errno_error("run this as root on a node: cannot read " + client.tls.key);
+  EtcdMembership etcd{OwnEtcd(options.cluster)};
+  const Result<EtcdMembers> members = etcd.list(client.endpoints);
+  if (!members.ok()) return members.error();
+  if (Status freed = etcd.free_space(members.value()); !freed.ok()) return freed;
+  report.result({{"compacted", members->size()}},
+                "etcd has dropped its history, and accepts writes");
+  return done();
+}
 
-void add_etcd_command(CommandSyntax& cluster) {
-  CommandSyntax& line =
-      cluster.command("etcd", "run this node's member of the cluster's own etcd, as its unit does");
+using EtcdAction = Status (*)(const Options&, const EtcdOptions&, const Report&);
+
+Status act_on_own_etcd(EtcdAction action, const std::string& config, const Report& report) {
+  Options options = default_options();
+  if (const auto wrong = read_options_file(options, config); !wrong.empty())
+    return Error{joined(wrong, "; ")};
+  if (!OwnEtcd(options.cluster).is_used())
+    return Error{config + " has no cluster.etcd_authority_file, so this node runs no etcd"};
+  const Result<EtcdOptions> client = etcd_options(options.cluster);
+  return client.ok() ? action(options, client.value(), report) : client.error();
+}
+
+void add_action(CommandSyntax& line, EtcdAction action) {
   const auto config = std::make_shared<std::string>("/etc/driftlock/driftlockd.toml");
   line.option("--node-config", *config, "the node's file [/etc/driftlock/driftlockd.toml]");
-  line.runs([config](const Settings&, const Report& report) -> int {
-    const Status ran = run_member(*config, report);
+  line.runs([config, action](const Settings&, const Report& report) -> int {
+    const Status ran = act_on_own_etcd(action, *config, report);
     return ran.ok() ? kExitOk : report.fail(kExitUsage, "etcd", ran.error().message);
   });
+}
+
+}  // namespace
+
+void add_etcd_commands(CommandSyntax& cluster) {
+  add_action(
+      cluster.command("etcd", "run this node's member of the cluster's own etcd, as its unit does"),
+      run_member);
+  add_action(cluster.command("compact", "free the space of the cluster's own etcd"), compact);
 }
 
 }  // namespace driftlock::cli

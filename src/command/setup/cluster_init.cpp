@@ -2,7 +2,10 @@
 #include <fcntl.h>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
+#include <sstream>
+#include "hw/client/key_file.hpp"
 #include "hw/os/descriptor.hpp"
 #include "src/command/settings.hpp"
 #include "src/command/setup/cluster_plan.hpp"
@@ -47,7 +50,12 @@ Status make_absolute(std::string& directory) {
   return failed ? Error{"--directory: " + failed.message()} : done();
 }
 
-int cluster_init_command(ClusterWish wish, const Report& report) {
+int cluster_init_command(ClusterWish wish, const std::string& keys_file, const Report& report) {
+  if (!keys_file.empty()) {
+    if (const auto checked = load_key_file(keys_file); !checked.ok())
+      return report.fail(kExitUsage, "keys", checked.error().message);
+    wish.keys = (std::ostringstream() << std::ifstream(keys_file).rdbuf()).str();
+  }
   if (const Status made = make_absolute(wish.directory); !made.ok())
     return report.fail(kExitUsage, "usage", made.error().message);
   const Result<ClusterPlan> plan = plan_cluster(wish);
@@ -56,13 +64,16 @@ int cluster_init_command(ClusterWish wish, const Report& report) {
     return report.fail(kExitUsage, "directory", written.error().message);
   if (wish.etcd.empty() && wish.nodes.size() < 3)
     report.note("with fewer than three nodes, etcd stops if one machine fails");
-  report.result(
-      {{"directory", wish.directory}, {"nodes", plan->names}},
-      wish.directory + " has the files of " + counted(plan->names.size(), "node") + ". Next:\n  " +
-          joined(plan->steps, "\n  ") +
-          "\nclient/ has a first client's key and settings, and prometheus.yml the scrape job.\n"
-          "operator/ has a key that may operate the cluster from any machine: driftlock --config " +
-          wish.directory + "/operator/client.toml status");
+  const std::string of_clients =
+      !wish.keys.empty()
+          ? "\nprometheus.yml has the scrape job."
+          : "\nclient/ has a first client's key and settings, and prometheus.yml the scrape job.\n"
+            "operator/ has a key that may operate the cluster from any machine: driftlock "
+            "--config " +
+                wish.directory + "/operator/client.toml status";
+  report.result({{"directory", wish.directory}, {"nodes", plan->names}},
+                wish.directory + " has the files of " + counted(plan->names.size(), "node") +
+                    ". Next:\n  " + joined(plan->steps, "\n  ") + of_clients);
   return kExitOk;
 }
 
@@ -70,8 +81,9 @@ void add_init_command(CommandSyntax& cluster) {
   CommandSyntax& line =
       cluster.command("init", "write the configuration and keys of a new cluster");
   const auto wish = std::make_shared<ClusterWish>();
-  line.runs([wish](const Settings&, const Report& report) {
-    return cluster_init_command(*wish, report);
+  const auto keys_file = std::make_shared<std::string>();
+  line.runs([wish, keys_file](const Settings&, const Report& report) {
+    return cluster_init_command(*wish, *keys_file, report);
   });
   line.option("nodes", wish->nodes,
               "each as "
@@ -80,6 +92,8 @@ void add_init_command(CommandSyntax& cluster) {
   line.option(
       "--etcd", wish->etcd,
       "URLs of an existing etcd's members, with commas between [the nodes run their own etcd]");
+  line.option("--keys", *keys_file,
+              "the auth.keys_file of a service whose clients stay [new keys]");
   line.option("--directory,-o", wish->directory, "a new directory for the files [cluster]");
   add_machine_options(line, *wish);
   line.flag(

@@ -192,7 +192,11 @@ trap 'rm -r "$trial"' EXIT
 )sh" + std::string(wish.runs_etcd ? kNeedsEtcd : "") +
          kCheck + (wish.runs_etcd ? kEtcdFiles : "") +
          "put -m 600 -o driftlock -g driftlock keys.toml cluster.key\n" +
-         (is_added ? kStateFiles : kClientFiles) + "put -m 644 driftlockd.toml" +
+         (is_added            ? kStateFiles
+          : wish.keys.empty() ? kClientFiles
+                              : "") +
+         "rm -f /var/lib/driftlock/service  # the machine may have been in another cluster\n"
+         "put -m 644 driftlockd.toml" +
          std::string(wish.ptp.empty() ? "" : " ptp4l.conf") + R"sh(
 driftlockd --check-config /etc/driftlock/driftlockd.toml
 )sh" + (wish.ptp == "hardware" ? kPhcAccess : "") +
@@ -254,6 +258,22 @@ std::string reached_at(const std::string& address, const Options& options) {
   if (!parse_host_port(address, where)) return "";
   const bool is_any = parse_addresses(where.host).front().is_any();
   return address_with_port(is_any ? options.cluster.peer_address : where.host, where.port);
+}
+
+// Returns the key's entry for the nodes.
+std::string plan_first_client(const ClusterWish& wish, const std::vector<std::string>& servers,
+                              bool encrypts, ClusterPlan& plan) {
+  std::string key = key_entry(1, "first", format_key(random_seed()), encrypts) + "\n";
+  const std::string settings =
+      "server = " + in_quotes(joined(servers, ",")) + "\nkey_file = " +
+      in_quotes(wish.in_place ? wish.directory + "/client/client.key" : kLocalKeyFile) + "\n";
+  std::vector<std::string> folders{"client"};
+  if (!wish.in_place) folders.insert(folders.end(), plan.names.begin(), plan.names.end());
+  for (const std::string& folder : folders) {
+    plan.files.insert(plan.files.end(),
+                      {{folder + "/client.key", key, 0600}, {folder + "/client.toml", settings}});
+  }
+  return key;
 }
 
 // Returns the key's entry for the nodes.
@@ -332,20 +352,12 @@ Result<ClusterPlan> plan_cluster(ClusterWish wish) {
     encrypts = wish.encrypts || options->auth.encrypt;
   }
   const std::string cluster_key = format_key(random_seed()) + "\n";
-  const std::string client_key = key_entry(1, "first", format_key(random_seed()), encrypts) + "\n";
-  const std::string client =
-      "server = " + in_quotes(joined(servers, ",")) + "\nkey_file = " +
-      in_quotes(wish.in_place ? wish.directory + "/client/client.key" : kLocalKeyFile) + "\n";
-  const auto add_client_files = [&](const std::string& folder) {
-    plan.files.insert(plan.files.end(), {{folder + "/client.key", client_key, 0600},
-                                         {folder + "/client.toml", client}});
-  };
-  add_client_files("client");
-  const std::string keys = client_key + plan_operator(wish, servers, admins, plan);
+  const std::string keys = !wish.keys.empty() ? wish.keys
+                                              : plan_first_client(wish, servers, encrypts, plan) +
+                                                    plan_operator(wish, servers, admins, plan);
   for (const std::string& name : plan.names) {
     plan.files.insert(plan.files.end(), {{name + "/cluster.key", cluster_key, 0600},
                                          {name + "/keys.toml", keys, 0600}});
-    if (!wish.in_place) add_client_files(name);
   }
   plan.files.push_back({"prometheus.yml", R"(# Put driftlock-rules.yml beside this file.
 rule_files: ["*driftlock-rules.yml"]

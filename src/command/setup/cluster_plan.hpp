@@ -13,6 +13,8 @@ namespace driftlock::cli {
 struct ClusterWish {
   std::vector<std::string> nodes;
   std::string etcd;
+  std::string
+      keys;  // the content of a key file; empty: a first client and an operator get new keys
   std::string directory = "cluster";
   std::string interface;
   std::string ptp;
@@ -55,7 +57,7 @@ void add_machine_options(CommandSyntax& line, ClusterWish& wish);
 // All files or none. An existing directory is never replaced.
 [[nodiscard]] Status write_plan(const std::string& directory, const ClusterPlan& plan);
 // cluster_etcd.cpp
-void add_etcd_command(CommandSyntax& cluster);
+void add_etcd_commands(CommandSyntax& cluster);
 // cluster_add.cpp
 void add_node_command(CommandSyntax& cluster);
 

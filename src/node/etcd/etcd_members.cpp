@@ -53,7 +53,7 @@ std::vector<std::string> voter_urls(const EtcdMembers& members) {
 
 HttpResponse EtcdMembership::await(HttpCall call) {
   HttpResponse answer;
-  call.timeout_ns = limit_ns_;
+  call.timeout_ns = std::max(call.timeout_ns, limit_ns_);
   call.on_end = [&answer](const HttpResponse& response) { answer = response; };
   http_.start(std::move(call));
   while (http_.under_way() != 0) http_.wait({}, kSecond);
@@ -82,6 +82,39 @@ Result<EtcdMembers> EtcdMembership::add_learner(const std::string& peer_url) {
 
 Result<EtcdMembers> EtcdMembership::remove(const EtcdMember& member) {
   return members_in(await(member_call(endpoint_, "remove", {{"ID", member.id}})));
+}
+
+Result<nlohmann::json> EtcdMembership::ask(const std::string& url, const nlohmann::json& request) {
+  const HttpResponse response =
+      await({.url = url, .body = request.dump(), .timeout_ns = 120 * kSecond});
+  if (!response.failure.empty()) return Error{url + ": " + response.failure};
+  auto answer = nlohmann::json::parse(response.body, nullptr, false);
+  if (response.status == 200 && answer.is_object()) return answer;
+  return Error{url + ": " + etcd_refusal(response.status, response.body)};
+}
+
+Status EtcdMembership::free_space(const EtcdMembers& members) {
+  using nlohmann::json;
+  const Result<json> read = ask(endpoint_ + "/v3/kv/range", {{"key", to_base64("/")}});
+  if (!read.ok()) return read.error();
+  const Result<json> compacted =
+      ask(endpoint_ + "/v3/kv/compaction",
+          {{"revision", read->value("/header/revision"_json_pointer, json())}, {"physical", true}});
+  if (!compacted.ok() && compacted.error().message.find("been compacted") == std::string::npos)
+    return compacted.error();
+  for (const std::string& url : voter_urls(members)) {
+    if (const auto shrunk = ask(url + "/v3/maintenance/defragment", json::object()); !shrunk.ok())
+      return shrunk.error();
+  }
+  // An alarm stays even if its member is removed.
+  const std::string alarms_url = endpoint_ + "/v3/maintenance/alarm";
+  const Result<json> alarms = ask(alarms_url, {{"action", "GET"}, {"alarm", "NOSPACE"}});
+  if (!alarms.ok()) return alarms.error();
+  for (json alarm : alarms->value("alarms", json::array())) {
+    alarm["action"] = "DEACTIVATE";
+    if (const auto ended = ask(alarms_url, alarm); !ended.ok()) return ended.error();
+  }
+  return done();
 }
 
 void EtcdMemberWatch::start(HttpClient& http, HttpCall call) const {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
 
@@ -44,9 +45,13 @@ class EtcdMembership {
   // Both return the members after the change.
   [[nodiscard]] Result<EtcdMembers> add_learner(const std::string& peer_url);
   [[nodiscard]] Result<EtcdMembers> remove(const EtcdMember& member);
+  // Drops etcd's history, shrinks each member's file in turn, and ends the alarm for a full etcd.
+  // Requires list().
+  [[nodiscard]] Status free_space(const EtcdMembers& members);
 
  private:
   [[nodiscard]] HttpResponse await(HttpCall call);
+  [[nodiscard]] Result<nlohmann::json> ask(const std::string& url, const nlohmann::json& request);
 
   HttpClient http_;
   Nanoseconds limit_ns_;

@@ -16,8 +16,11 @@
 
 namespace driftlock {
 
-inline constexpr const char* kEtcdFullAdvice =
-    "run `etcdctl compact REVISION`, `etcdctl defrag --cluster` and `etcdctl alarm disarm`";
+[[nodiscard]] constexpr const char* etcd_full_advice(bool is_own) {
+  return is_own ? "run `driftlock cluster compact` as root on a node"
+                : "run `etcdctl compact REVISION`, `etcdctl defrag --cluster` and `etcdctl alarm "
+                  "disarm`";
+}
 
 struct EtcdSpace {
   std::int64_t size_bytes = 0;  // of its file, which is what the quota counts; 0: not known
