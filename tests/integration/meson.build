@@ -138,10 +138,11 @@ foreach name, plan : {'key_model': ['integration', {'SEED': '1', 'ROUNDS': '4'}]
     env: plan[1], suite: plan[0], priority: 1, timeout: 1800)
 endforeach
 
-# [test, suite, first seed, seeds, procedures of each].
-foreach each : [['procedures', 'integration', '1', '2', '3'], ['procedures_long', 'chaos', '1', '40', '6']]
+# [test, suite, seeds, seeds on installed machines, procedures of each].
+foreach each : [['procedures', 'integration', '2', '0', '3'], ['procedures_long', 'chaos', '40', '0', '6'],
+                ['procedures_installed', 'chaos', '0', '12', '6']]
   test(each[0], python, args: [files('procedures/procedures_test.py'), driftlockd, driftlock_exe],
-    env: {'FIRST': each[2], 'SEEDS': each[3], 'STEPS': each[4]}, suite: each[1], priority: 1, timeout: 3600)
+    env: {'SEEDS': each[2], 'INSTALLED': each[3], 'STEPS': each[4]}, suite: each[1], priority: 1, timeout: 3600)
 endforeach
 
 foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'take_back', 'tenants']

@@ -12,12 +12,19 @@ BRIEF = [f"brief {number}" for number in range(6)]
 LASTING = [f"lasting {number}" for number in range(6)]  # held until they are lost, and always waited for
 
 
+def keeps_held_locks(procedure):
+    """Marks a procedure through which the manual promises that holders keep their locks."""
+    procedure.keeps_held_locks = True
+    return procedure
+
+
 class Lockers(contextlib.ExitStack):
-    def __init__(self, service):
+    def __init__(self, service, servers=SERVERS, key="client"):
         super().__init__()
         self.grants = dict.fromkeys(BRIEF + LASTING, 0)
+        self.losses = []
         self._faults, self._newest, self._mutex, self._is_over = [], {}, threading.Lock(), threading.Event()
-        clients = [self.enter_context(driftlock.Client(SERVERS, key_file=service.folder / "client", lazy=True))
+        clients = [self.enter_context(driftlock.Client(servers, key_file=service.folder / key, lazy=True))
                    for _ in range(2)]
         for client in clients:
             for name in self.grants:
@@ -32,6 +39,8 @@ class Lockers(contextlib.ExitStack):
                 self._check_grant(name, lock)
                 while name in LASTING and lock.still_held() and not self._is_over.is_set():
                     time.sleep(0.05)
+                if name in LASTING and not self._is_over.is_set():
+                    self.losses.append(f"{name} at {time.strftime('%T', time.gmtime())}")
 
     def _check_grant(self, name, lock):
         with self._mutex:

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 
-from harness import key_entry, until
+from harness import etcd, key_entry, until
 
 TERM_S = 3
 SETTINGS = {"lease__term_default_ms": 1000 * TERM_S, "cluster__grace_ms": 2000}
@@ -36,7 +36,7 @@ class Operator:
             return self.random.choice(steps + [self.go_to_three] * 2)
         if self._snapshot and self._snapshot[1] == service.etcd_url and set(self._snapshot[0]) == set(service.nodes):
             steps += [self.roll_back_etcd, self.roll_back_node] * 3
-        steps += [self.replace_etcd, self.move_to_other_etcd, self.go_back_to_one]
+        steps += [self.replace_etcd, self.move_to_other_etcd, self.go_back_to_one, self.point_node_at_copy]
         steps += [self.replace_machine, self.remove_node] * 2 * (len(service.nodes) > 2)
         return self.random.choice(steps + [self.add_node] * 2 * (len(service.nodes) < len(NUMBERS)))
 
@@ -182,6 +182,29 @@ class Operator:
                 shutil.rmtree(data)
         for node in self.service.nodes.values():
             node.wait_for("driftlockd ready")
+        self._settle()
+
+    def point_node_at_copy(self):
+        """A drill runs beside the service, with its keys and another etcd. One node gets that etcd's endpoint."""
+        service, url = self.service, "http://127.0.0.1:2399"
+        service.ask(self._any(), "backup", service.folder / "drill")
+        other = service.own(etcd(service.folder / "drill-etcd", url, "--listen-peer-urls", "http://127.0.0.1:2400"))
+        other.wait_for("ready to serve client requests")
+        number, copied = self._shuffled()[0], self._shuffled()[-1]
+        config = self._configure(9, cluster__etcd_endpoints=url, cluster__node_id=copied % len(NUMBERS) + 1)
+        subprocess.run([sys.argv[1], "--restore", service.folder / "drill", "--config", config], check=True,
+                       capture_output=True)
+        copy = service.own(service.site(9).daemon())
+        copy.wait_for("joined as node")
+        service.stop(number)
+        self._configure(number, cluster__etcd_endpoints=url)
+        misled = service.own(service.site(number).daemon())
+        assert "another service" in misled.wait_for("another service|joined as node")[0], "the node joins the copy"
+        for process in misled, copy, other:
+            process.stop(30)
+        shutil.rmtree(service.folder / "drill-etcd")
+        self._lose_machine(9)
+        self._start(number)
         self._settle()
 
     def replace_machine(self):

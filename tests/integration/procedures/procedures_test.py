@@ -2,7 +2,9 @@
 
 After each procedure: no lock had two holders, all tokens rose, kept locks are kept, and revoked keys are refused.
 
-usage: [FIRST=1] [SEEDS=3] [STEPS=6] procedures_test.py DRIFTLOCKD DRIFTLOCK [CASE|SEED...]
+A seed has an external etcd or a single node; `installed_SEED` has machines with the package and their own etcd.
+
+usage: [FIRST=1] [INSTALLED=0] [SEEDS=3] [STEPS=6] procedures_test.py DRIFTLOCKD DRIFTLOCK [CASE|SEED...]
 """
 
 import functools
@@ -11,22 +13,26 @@ import os
 import random
 import time
 
+from installed_steps import InstalledOperator
 from lockers import Lockers
 from operator_steps import Operator
 from service import run_cases
 
-FIRST, SEEDS, STEPS = (int(os.environ.get(name, usual)) for name, usual in (("FIRST", 1), ("SEEDS", 3), ("STEPS", 6)))
+FIRST, SEEDS, INSTALLED, STEPS = (int(os.environ.get(name, usual)) for name, usual in (
+    ("FIRST", 1), ("SEEDS", 3), ("INSTALLED", 0), ("STEPS", 6)))
 
 
-def play(service, operator, procedures):
-    with Lockers(service) as lockers:
+def play(service, operator, procedures, **where):
+    with Lockers(service, **where) as lockers:
         lockers.check()
         for procedure in procedures:
             print(procedure.__name__, end="", flush=True)
             began = time.monotonic()
+            lockers.losses.clear()
             procedure()
             lockers.check()
             operator.check()
+            assert not (hasattr(procedure, "keeps_held_locks") and lockers.losses), f"holders lost {lockers.losses}"
             print(f" ({time.monotonic() - began:.0f} s)", end=" ", flush=True)
         print(f"{sum(lockers.grants.values())} grants")
 
@@ -43,6 +49,18 @@ def case_kept_locks_follow_every_change_of_store(service):
     play(service, operator, [step for move in moves for step in (operator.keep_lock, operator.keep_lock, move)])
 
 
+def case_a_node_is_pointed_at_a_copy(service):
+    operator = Operator(service, random.Random(1), is_cluster=True)
+    play(service, operator, [operator.keep_lock, operator.point_node_at_copy])
+
+
+def play_installed(seed, service):
+    operator = InstalledOperator(service, random.Random(seed))
+    first = [operator.keep_lock, operator.revoke_key, operator.back_up]
+    play(service, operator, itertools.chain(first, (operator.choose() for _ in range(STEPS))),
+         servers=operator.SERVERS, key="made/client/client.key")
+
+
 def play_seed(seed, service):
     choices = random.Random(seed)
     operator = Operator(service, choices, is_cluster=choices.random() < 0.7)
@@ -51,4 +69,6 @@ def play_seed(seed, service):
 
 
 if __name__ == "__main__":
-    run_cases(globals() | {f"case_{seed}": functools.partial(play_seed, seed) for seed in range(FIRST, FIRST + SEEDS)})
+    run_cases(globals() | {f"case_{seed}": functools.partial(play_seed, seed) for seed in range(FIRST, FIRST + SEEDS)}
+              | {f"case_installed_{seed}": functools.partial(play_installed, seed)
+                 for seed in range(FIRST, FIRST + INSTALLED)})
