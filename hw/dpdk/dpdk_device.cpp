@@ -117,8 +117,11 @@ DpdkPool::~DpdkPool() {
 
 Result<std::shared_ptr<DpdkDevice>> DpdkDevice::open(const DpdkPortOptions& options,
                                                      std::uint16_t queues,
-                                                     std::shared_ptr<const DpdkPool> pool) {
+                                                     std::shared_ptr<const DpdkPool> pool,
+                                                     std::size_t lcore_queues) {
   std::shared_ptr<DpdkDevice> device(new DpdkDevice(std::move(pool)));
+  if (const Status made = device->make_queue_pools(options, queues, lcore_queues); !made.ok())
+    return Error{"DPDK device " + options.device + ": " + made.error().message};
   if (rte_eth_dev_get_port_by_name(options.device.c_str(), &device->traits_.port_id) != 0) {
     return Error{
         "DPDK has no device " + options.device +
@@ -204,6 +207,17 @@ Status DpdkDevice::start(const DpdkPortOptions& options, std::uint64_t receive_o
   return done();
 }
 
+Status DpdkDevice::make_queue_pools(const DpdkPortOptions& options, std::uint16_t queues,
+                                    std::size_t lcore_queues) {
+  queue_pools_.assign(queues, pool_);
+  for (std::size_t queue = lcore_queues; options.queue_buffers != 0 && queue < queues; ++queue) {
+    auto pool = DpdkPool::make(std::to_string(queue) + "-" + options.device, options.queue_buffers);
+    if (!pool.ok()) return pool.error();
+    queue_pools_[queue] = std::move(pool).value();
+  }
+  return done();
+}
+
 Status DpdkDevice::open_queues(const DpdkPortOptions& options, std::uint16_t queues) {
   const std::uint16_t port_id = traits_.port_id;
   std::uint16_t receive_ring = options.ring_size;
@@ -211,8 +225,8 @@ Status DpdkDevice::open_queues(const DpdkPortOptions& options, std::uint16_t que
   int result = rte_eth_dev_adjust_nb_rx_tx_desc(port_id, &receive_ring, &send_ring);
   if (result != 0) return device_error(options.device, "refuses the ring size", result);
   for (std::uint16_t queue = 0; queue < queues; ++queue) {
-    result =
-        rte_eth_rx_queue_setup(port_id, queue, receive_ring, SOCKET_ID_ANY, nullptr, pool_->get());
+    result = rte_eth_rx_queue_setup(port_id, queue, receive_ring, SOCKET_ID_ANY, nullptr,
+                                    queue_pools_[queue]->get());
     if (options.queue_opened) options.queue_opened();
     if (result != 0) return device_error(options.device, "refuses a receive queue", result);
     result = rte_eth_tx_queue_setup(port_id, queue, send_ring, SOCKET_ID_ANY, nullptr);

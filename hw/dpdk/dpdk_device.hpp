@@ -35,11 +35,14 @@ struct DpdkPortOptions {
   std::uint8_t traffic_class = 0;  // of datagrams that have none of their own
   bool tags_stripped = false;      // the device silently strips the tag of `vlan`
   bool isolated = false;  // the kernel drives the port too, and keeps all but our datagrams
-  std::uint32_t driver_buffers = 0;      // beyond those of the lcores
+  // Of each queue beyond those of the lcores, in a pool of its own; 0: it shares theirs.
+  std::uint32_t queue_buffers = 0;
   std::function<void()> queue_opened{};  // after each receive queue, in their order
 };
 
 // Packet buffers of all lcores: one pool, so that any of them may send what another has received.
+// Further queues of AF_XDP have a pool each, because the kernel keeps a record of a pool's every
+// buffer for each socket. That driver copies a frame that is sent from another pool.
 class DpdkPool {
  public:
   [[nodiscard]] static Result<std::shared_ptr<const DpdkPool>> make(const std::string& name,
@@ -67,7 +70,8 @@ class DpdkDevice {
   };
 
   [[nodiscard]] static Result<std::shared_ptr<DpdkDevice>> open(
-      const DpdkPortOptions& options, std::uint16_t queues, std::shared_ptr<const DpdkPool> pool);
+      const DpdkPortOptions& options, std::uint16_t queues, std::shared_ptr<const DpdkPool> pool,
+      std::size_t lcore_queues = SIZE_MAX);
   ~DpdkDevice();
   DpdkDevice(const DpdkDevice&) = delete;
   DpdkDevice& operator=(const DpdkDevice&) = delete;
@@ -92,6 +96,8 @@ class DpdkDevice {
   explicit DpdkDevice(std::shared_ptr<const DpdkPool> pool) : pool_(std::move(pool)) {}
   [[nodiscard]] Status configure(const DpdkPortOptions& options, std::uint16_t queues);
   [[nodiscard]] Status open_queues(const DpdkPortOptions& options, std::uint16_t queues);
+  [[nodiscard]] Status make_queue_pools(const DpdkPortOptions& options, std::uint16_t queues,
+                                        std::size_t lcore_queues);
   [[nodiscard]] Status start(const DpdkPortOptions& options, std::uint64_t receive_offloads);
   void open_filters(const DpdkPortOptions& options, std::uint64_t receive_offloads);
   [[nodiscard]] bool wants_stamps(const DpdkPortOptions& options);
@@ -100,6 +106,7 @@ class DpdkDevice {
   [[nodiscard]] std::optional<PairedReading> read_clock() const;
 
   const std::shared_ptr<const DpdkPool> pool_;
+  std::vector<std::shared_ptr<const DpdkPool>> queue_pools_;  // by receive queue
   Traits traits_;
   StampRules rules_;
   bool configured_ = false;

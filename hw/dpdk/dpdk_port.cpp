@@ -101,15 +101,15 @@ Result<std::vector<std::unique_ptr<DpdkPort>>> DpdkPort::open(
 Result<std::vector<std::unique_ptr<DpdkPort>>> DpdkPort::open_queues(
     const DpdkPortOptions& options, std::uint16_t lcores, const std::vector<DpdkQueues>& devices) {
   const std::string& first = devices.front().device;
-  auto pool =
-      DpdkPool::make("driftlock-" + first, options.buffers * lcores + options.driver_buffers);
+  auto pool = DpdkPool::make("driftlock-" + first, options.buffers * lcores);
   if (!pool.ok()) return Error{"DPDK device " + first + ": " + pool.error().message};
   std::shared_ptr<Shared> shared;
   std::vector<Queue> queues;
   for (const DpdkQueues& each : devices) {
     DpdkPortOptions of_device = options;
     of_device.device = each.device;
-    auto device = DpdkDevice::open(of_device, each.count, *pool);
+    auto device = DpdkDevice::open(of_device, each.count, *pool,
+                                   lcores - std::min<std::size_t>(lcores, queues.size()));
     if (!device.ok()) return device.error();
     if (!shared)
       shared = std::make_shared<Shared>(interface_of(options, 0, **device), options.host);

@@ -12,7 +12,8 @@ namespace driftlock {
 namespace {
 
 constexpr std::uint32_t kFillRingBuffers =
-    2048 + 64;  // of an AF_XDP socket, and for the pool's gaps
+    2048 + 64;                                // of an AF_XDP socket, and for the pool's gaps
+constexpr std::uint32_t kBuffersInUse = 448;  // in the lcore's cache, and in a burst
 constexpr std::int64_t kBuffersPerMib = 430;
 constexpr std::int64_t kDriverMib = 4;
 
@@ -99,13 +100,14 @@ std::uint32_t PortDevice::queue_count() const {
                  : receive_queues_of(interface()).count;
 }
 
-std::uint32_t PortDevice::driver_buffers() const {
-  const auto lcores = static_cast<std::uint32_t>(options_.lcores);
-  return is_af_xdp() ? (std::max(queue_count(), lcores) - lcores) * kFillRingBuffers : 0;
+std::uint32_t PortDevice::queue_buffers() const {
+  return is_af_xdp() ? kFillRingBuffers + kBuffersInUse : 0;
 }
 
 std::int64_t PortDevice::memory_mib() const {
-  const std::int64_t buffers = options_.buffers * options_.lcores + driver_buffers();
+  const std::int64_t further =
+      is_af_xdp() ? std::max<std::int64_t>(queue_count() - options_.lcores, 0) : 0;
+  const std::int64_t buffers = options_.buffers * options_.lcores + further * queue_buffers();
   return std::max(options_.memory_mib, buffers / kBuffersPerMib + kDriverMib);
 }
 

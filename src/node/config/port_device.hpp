@@ -38,8 +38,8 @@ class PortDevice {
   // AF_XDP: the receive queues that get a socket.
   [[nodiscard]] std::uint32_t first_queue() const;
   [[nodiscard]] std::uint32_t queue_count() const;
-  // Buffers that the driver keeps for queues beyond one for each lcore.
-  [[nodiscard]] std::uint32_t driver_buffers() const;
+  // The buffers of each queue beyond one for each lcore; 0: it needs none of its own.
+  [[nodiscard]] std::uint32_t queue_buffers() const;
   [[nodiscard]] std::int64_t memory_mib() const;
 
  private:

@@ -78,7 +78,7 @@ Result<SharedInterface::Ports> SharedInterface::open(DpdkPortOptions options) {
   target_.addresses = {htonl(options.ipv4), {}, options.host.shares_ipv4, options.host.shares_ipv6};
   std::memcpy(target_.addresses.ipv6, options.ipv6.data(), options.ipv6.size());
   options.tags_stripped = device_.is_af_xdp() && strips_vlan_tags(name());
-  options.driver_buffers = device_.driver_buffers();
+  options.queue_buffers = device_.queue_buffers();
   options.queue_opened = [this] { take_new_socket(); };
   Result<Ports> ports = DpdkPort::open_queues(options, lcores_, planned_);
   if (!ports.ok()) return explained(ports.error());

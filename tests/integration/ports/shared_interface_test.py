@@ -28,6 +28,19 @@ def case_every_queue_without_sys_admin(network):
     network.start(*driven(veth.left + ",start_queue=0")).wait_for("not every receive queue leads to the node")
 
 
+def case_memory_is_linear_in_the_queues(network):
+    """The kernel keeps a record of each buffer of a socket's pool, in memory that no process is charged for."""
+    def kernel_mib():
+        with open("/proc/meminfo") as file:
+            return sum(int(line.split()[1]) for line in file if line.startswith(("VmallocUsed", "SUnreclaim"))) / 1024
+
+    queues = 32
+    veth, before = network.join(queues=queues), kernel_mib()
+    network.start(*driven(veth.left))
+    succeeds(network.python(CROWD, *SERVERS))
+    assert kernel_mib() - before < 3 * queues
+
+
 def case_kernel_keeps_its_traffic(network):
     """At an address of its own, and at the node's very address."""
     veth = network.join()
