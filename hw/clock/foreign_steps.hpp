@@ -5,25 +5,12 @@
 
 #include <cmath>
 #include <cstdlib>
-#include <ctime>
 #include <optional>
 #include <utility>
 
 #include "src/base/time.hpp"
 
 namespace driftlock {
-
-// When the machine started, by the system clock. Slewing leaves it alone; only a step moves it.
-inline Interval read_boot_time() {
-  const auto read = [](clockid_t clock) {
-    timespec now{};
-    clock_gettime(clock, &now);
-    return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-  };
-  const Nanoseconds before_ns = read(CLOCK_BOOTTIME);
-  const Nanoseconds now_ns = read(CLOCK_REALTIME);
-  return {now_ns - read(CLOCK_BOOTTIME) - kMicrosecond, now_ns - before_ns + kMicrosecond};
-}
 
 class ForeignSteps {
  public:

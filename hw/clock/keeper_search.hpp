@@ -29,6 +29,6 @@ struct FoundKeeper {
 };
 
 // Waits at most 100 ms for each daemon that is there but silent.
-[[nodiscard]] FoundKeeper search_keeper(const KeeperPlaces& places);
+[[nodiscard]] FoundKeeper search_keeper(const KeeperPlaces& places, TimeHost& host = this_host());
 
 }  // namespace driftlock

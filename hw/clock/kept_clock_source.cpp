@@ -4,10 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
-#include <ctime>
 #include <utility>
-
-#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 namespace {
@@ -54,19 +51,19 @@ bool silent_keeper_may_copy_phc(const KernelClockState& state, const ToldError& 
   return writes.has_seen_write() ? writes.told() : !timesyncd_runs;
 }
 
-KeptClockSource::KeptClockSource(const KeptClockOptions& options)
-    : options_(options), system_(options.system) {}
+KeptClockSource::KeptClockSource(const KeptClockOptions& options, TimeHost& host)
+    : options_(options), host_(host), system_(options.system, host) {}
 
 std::unique_ptr<ClockSource> KeptClockSource::bare_clock() const {
-  return std::make_unique<SystemClockSource>(measured_by_daemon(options_.system));
+  return std::make_unique<SystemClockSource>(measured_by_daemon(options_.system), host_);
 }
 
 void KeptClockSource::look_for_keeper() {
   constexpr Nanoseconds kEachNs = 10 * kSecond;
-  const Nanoseconds now_ns = monotonic_ns();
+  const Nanoseconds now_ns = host_.monotonic_ns();
   if (searched_at_ns_ != 0 && now_ns - searched_at_ns_ < kEachNs) return;
   searched_at_ns_ = now_ns;
-  const FoundKeeper found = search_keeper(options_);
+  const FoundKeeper found = search_keeper(options_, host_);
   // A keeper that the search has missed stays while it answers for the samples.
   if (!found.answered && found.keeper == ClockKeeper::kUnknown && still_answers(false)) return;
   if (std::exchange(trouble_, found.trouble) != found.trouble && !found.trouble.empty() &&
@@ -80,16 +77,18 @@ void KeptClockSource::look_for_keeper() {
 void KeptClockSource::follow(ClockKeeper keeper) {
   keeper_ = keeper;
   answered_at_ns_ = kLongAgo;
-  chrony_.reset();
+  // A chronyd that has fallen silent is still asked. If it was only paused, it does not know of the
+  // steps that the clock has made meanwhile, and ChronySource does.
+  if (keeper != ClockKeeper::kUnknown && keeper != ClockKeeper::kChronyd) chrony_.reset();
   ntpd_.reset();
   if (keeper == ClockKeeper::kPtp4l || keeper == ClockKeeper::kPhc2sys) {
-    if (!ptp4l_) ptp4l_ = std::make_unique<Ptp4lSource>(bare_clock(), options_.ptp4l);
+    if (!ptp4l_) ptp4l_ = std::make_unique<Ptp4lSource>(bare_clock(), options_.ptp4l, host_);
     ptp4l_->judge({keeper == ClockKeeper::kPtp4l ? JudgedClock::kKernel : JudgedClock::kCopyOfPhc});
     return;
   }
   ptp4l_.reset();
-  if (keeper == ClockKeeper::kChronyd) {
-    chrony_ = std::make_unique<ChronySource>(bare_clock(), options_.chrony);
+  if (keeper == ClockKeeper::kChronyd && !chrony_) {
+    chrony_ = std::make_unique<ChronySource>(bare_clock(), options_.chrony, host_);
   } else if (keeper == ClockKeeper::kNtpd) {
     ntpd_ = std::make_unique<NtpdSource>(bare_clock(), options_.ntpd);
   }
@@ -109,20 +108,24 @@ Result<ClockSample> KeptClockSource::ask_keeper(ClockSource& asked) {
 // the keeper may just have reported that it has no server.
 bool KeptClockSource::still_answers(bool answered) {
   constexpr Nanoseconds kPatienceNs = 10 * kSecond;
-  const Nanoseconds now_ns = monotonic_ns();
+  const Nanoseconds now_ns = host_.monotonic_ns();
   if (answered) answered_at_ns_ = now_ns;
   return now_ns < saturating_add(answered_at_ns_, kPatienceNs);
 }
 
 // phc2sys copies a PHC that ptp4l keeps: ptp4l states the PHC's error, nobody that of the copy.
 Result<ClockSample> KeptClockSource::sample_copied_phc() {
-  const Result<KernelClockState> state = read_kernel_clock_state();
+  const Result<KernelClockState> state = host_.kernel_state();
   if (!state.ok()) return state.error();
-  const bool steady = rate_.update(state->steering_ppb, monotonic_ns());
+  const bool steady = rate_.update(state->steering_ppb, host_.monotonic_ns());
   const Result<Nanoseconds> kept = judge_silent_keeper(keeper_, state.value(), steady, options_);
   Result<ClockSample> sample = ask_keeper(*ptp4l_);
+  // phc2sys also slews if the PHC was set, which ptp4l notices only with its next Sync.
+  if (!steady) slewed_after_sync_ns_ = ptp4l_->state().ingress_ns;
   if (!sample.ok()) return sample;
   if (!kept.ok()) return kept.error();
+  if (slewed_after_sync_ns_ != 0 && slewed_after_sync_ns_ == ptp4l_->state().ingress_ns)
+    return Error{"phc2sys has slewed the kernel's clock since ptp4l's last Sync"};
   const Nanoseconds copy_ns = options_.chrony.reference_error_ns;
   // The kernel's error grows from phc2sys's last update. A pending slew is another daemon's work.
   const Nanoseconds kernel_ns = (state->synchronized ? state->max_error_ns : 0) +
@@ -139,7 +142,7 @@ Result<ClockSample> KeptClockSource::sample_copied_phc() {
 // Behind a daemon that polls every 1,024 s that would be half a second.
 ClockSample KeptClockSource::with_told_error(ClockSample sample) {
   const Nanoseconds drifted_ns =
-      told_error_.grown_ns(monotonic_ns(), options_.worst_case_drift_ppb);
+      told_error_.grown_ns(host_.monotonic_ns(), options_.worst_case_drift_ppb);
   sample.max_error_ns = told_error_.written_ns() + drifted_ns + system_.state().slewing_doubt_ns;
   evidence_ = {};
   evidence_.stated = "maximum error, by the kernel";
@@ -155,20 +158,20 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   const KernelClockState& state = system_.state();
   evidence_ = system_.evidence();
   evidence_.basis = ErrorBasis::kAssumed;
-  told_error_.update(state.max_error_ns, monotonic_ns(), state.steering_ppb);
+  told_error_.update(state.max_error_ns, host_.monotonic_ns(), state.steering_ppb);
   // If the kernel no longer reports synchronization, the keeper has given up.
   was_synchronized_ = was_synchronized_ || state.synchronized;
   const bool given_up =
       keeper_ == ClockKeeper::kUnknown && was_synchronized_ && !state.synchronized;
   const bool kept = state.synchronized || (state.errors_stated() && !given_up);
   if (!kept) return sample;
-  const bool steady = rate_.update(state.steering_ppb, monotonic_ns());
+  const bool steady = rate_.update(state.steering_ppb, host_.monotonic_ns());
   const Result<Nanoseconds> error = judge_silent_keeper(keeper_, state, steady, options_);
   if (!error.ok()) return Error{"the kernel's clock: " + error.error().message};
   if (!sample.ok()) {  // only the flag says unsynchronized
     SystemClockOptions trusting = options_.system;
     trusting.trust_unsynchronized = true;
-    sample = SystemClockSource(trusting).sample();
+    sample = SystemClockSource(trusting, host_).sample();
   }
   if (!sample.ok()) return sample;
   // A stated error is never replaced by a smaller assumption.
@@ -196,7 +199,8 @@ Result<ClockSample> KeptClockSource::sample() {
   } else if (ptp4l_) {
     Result<ClockSample> sample =
         keeper_ == ClockKeeper::kPhc2sys ? sample_copied_phc() : ask_keeper(*ptp4l_);
-    if (keeper_ == ClockKeeper::kPtp4l && ptp4l_->answered()) answered_at_ns_ = monotonic_ns();
+    if (keeper_ == ClockKeeper::kPtp4l && ptp4l_->answered())
+      answered_at_ns_ = host_.monotonic_ns();
     // phc2sys goes on copying a PTP clock whose ptp4l has died: the kernel's state proves nothing
     // then.
     const bool has_answered = ptp4l_->state().port_state != PtpPortState::kUnknown;

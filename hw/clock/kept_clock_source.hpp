@@ -41,7 +41,7 @@ struct KeptClockOptions : KeeperPlaces {
 
 class KeptClockSource final : public ClockSource {
  public:
-  explicit KeptClockSource(const KeptClockOptions& options);
+  explicit KeptClockSource(const KeptClockOptions& options, TimeHost& host = this_host());
 
   [[nodiscard]] Result<ClockSample> sample() override;
   [[nodiscard]] std::string name() const override;
@@ -58,6 +58,7 @@ class KeptClockSource final : public ClockSource {
   [[nodiscard]] std::unique_ptr<ClockSource> bare_clock() const;
 
   KeptClockOptions options_;
+  TimeHost& host_;
   SystemClockSource system_;
   ClockKeeper keeper_ = ClockKeeper::kUnknown;
   Nanoseconds searched_at_ns_ = 0;         // by CLOCK_MONOTONIC; 0 = never
@@ -66,6 +67,7 @@ class KeptClockSource final : public ClockSource {
   std::unique_ptr<Ptp4lSource> ptp4l_;
   std::unique_ptr<NtpdSource> ntpd_;
   SteadyRate rate_;
+  std::int64_t slewed_after_sync_ns_ = 0;  // ptp4l's time of that Sync
   ToldError told_error_;
   bool was_synchronized_ = false;  // according to the kernel
   ClockEvidence evidence_;

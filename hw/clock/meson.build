@@ -14,6 +14,7 @@ hw_clock_lib = static_library('driftlock_hw_clock',
   'reference_bound.cpp',
   'stamp_clock.cpp',
   'system_clock_source.cpp',
+  'time_host.cpp',
   'vmclock_source.cpp',
   link_whole: [hw_ntp_lib, hw_ptp_lib],
   dependencies: [clock_dep, hw_os_dep])

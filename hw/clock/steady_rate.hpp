@@ -17,8 +17,16 @@ class SteadyRate {
   static constexpr double kCrystal_ppb = 500'000.0;
   // A rate that lasts this long becomes the usual one.
   static constexpr Nanoseconds kNewUsualNs = 60 * kSecond;
+  // A servo that overshoots has the usual rate for one update, with the clock still off.
+  static constexpr Nanoseconds kSettlingNs = 3 * kSecond;
 
   [[nodiscard]] bool update(double steering_ppb, Nanoseconds now_ns) {
+    if (!is_usual(steering_ppb, now_ns)) settled_at_ns_ = now_ns + kSettlingNs;
+    return now_ns >= settled_at_ns_;
+  }
+
+ private:
+  [[nodiscard]] bool is_usual(double steering_ppb, Nanoseconds now_ns) {
     constexpr double kMemory = 64.0;
     if (std::fabs(steering_ppb) > kCrystal_ppb) return false;
     if (!known_) usual_ppb_ = steering_ppb;
@@ -33,7 +41,7 @@ class SteadyRate {
     return false;
   }
 
- private:
+  Nanoseconds settled_at_ns_ = 0;
   bool known_ = false;
   double usual_ppb_ = 0.0;
   Nanoseconds off_since_ns_ = 0;

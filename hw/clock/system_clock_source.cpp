@@ -8,8 +8,6 @@
 #include <cstring>
 #include <ctime>
 
-#include "hw/os/tick_counter.hpp"
-
 namespace driftlock {
 namespace {
 
@@ -28,15 +26,13 @@ Nanoseconds adjtime_left_ns() {
 
 // CLOCK_TAI runs through a leap second without repeating; it equals CLOCK_REALTIME where the kernel
 // does not know the offset.
-ClockSample tightest_reading(int readings) {
+ClockSample tightest_reading(TimeHost& host, int readings) {
   ClockSample best;
   for (int i = 0; i < readings; ++i) {
-    timespec now{};
     ClockSample sample;
-    sample.ticks_before = read_ticks();
-    clock_gettime(CLOCK_TAI, &now);
-    sample.ticks_after = read_ticks();
-    sample.tai_ns = Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
+    sample.ticks_before = host.ticks();
+    sample.tai_ns = host.read(CLOCK_TAI);
+    sample.ticks_after = host.ticks();
     if (i == 0 || sample.ticks_after - sample.ticks_before < best.ticks_after - best.ticks_before) {
       best = sample;
     }
@@ -115,10 +111,11 @@ Result<ClockSample> judge_kernel_clock(const SystemClockOptions& options,
   return sample;
 }
 
-SystemClockSource::SystemClockSource(const SystemClockOptions& options) : options_(options) {}
+SystemClockSource::SystemClockSource(const SystemClockOptions& options, TimeHost& host)
+    : options_(options), host_(host) {}
 
 Result<ClockSample> SystemClockSource::sample() {
-  const Result<KernelClockState> state = read_kernel_clock_state();
+  const Result<KernelClockState> state = host_.kernel_state();
   if (!state.ok()) return state.error();
   state_ = state.value();
   const bool forgotten = state_.errors_forgotten();
@@ -126,7 +123,7 @@ Result<ClockSample> SystemClockSource::sample() {
   if (options_.assumed_error_ns == 0 && keeper_told_ && forgotten) {
     return Error{"somebody has set the kernel's clock, and its keeper has not put it right yet"};
   }
-  return judge_kernel_clock(options_, state_, tightest_reading(options_.readings));
+  return judge_kernel_clock(options_, state_, tightest_reading(host_, options_.readings));
 }
 
 std::string SystemClockSource::name() const {

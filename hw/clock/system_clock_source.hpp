@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "hw/clock/time_host.hpp"
 #include "src/clock/source.hpp"
 
 namespace driftlock {
@@ -66,7 +67,7 @@ void set_slewing(KernelClockState& state, Nanoseconds remaining_ns, int shift);
 
 class SystemClockSource final : public ClockSource {
  public:
-  explicit SystemClockSource(const SystemClockOptions& options);
+  explicit SystemClockSource(const SystemClockOptions& options, TimeHost& host = this_host());
 
   [[nodiscard]] Result<ClockSample> sample() override;
   [[nodiscard]] std::string name() const override;
@@ -75,6 +76,7 @@ class SystemClockSource final : public ClockSource {
 
  private:
   SystemClockOptions options_;
+  TimeHost& host_;
   KernelClockState state_{true, 0, 0, 0.0, 0, 0, 0};
   bool keeper_told_ = false;  // a keeper has written an error since this source was opened
 };

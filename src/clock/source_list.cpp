@@ -9,6 +9,8 @@
 namespace driftlock {
 namespace {
 
+constexpr Nanoseconds kCarriedNs = 10 * kSecond;  // how long the oscillator keeps the common time
+
 std::string in_ms(Nanoseconds span_ns) {
   const Nanoseconds half_ns = span_ns < 0 ? -kMillisecond / 2 : kMillisecond / 2;
   return std::to_string(saturating_add(span_ns, half_ns) / kMillisecond) + " ms";
@@ -41,6 +43,7 @@ void SourceList::read(Entry& entry) {
     return entry.refute(entry.source->name() + " says that it follows no reference");
   entry.sample = sample.value();
   entry.trouble.clear();
+  follow_tightest(entry);
   if (options_.first_is_phc && entry.evidence.may_copy_phc) {
     if (&entry != &entries_.front()) entry.trouble = "it may be a copy of the PTP clock";
   } else if (entry.evidence.basis == ErrorBasis::kStated) {
@@ -49,6 +52,22 @@ void SourceList::read(Entry& entry) {
     if (reference && reference->by_ptp && !std::exchange(options_.had_traceable_master, true))
       options_.note_traceable_master();
   }
+}
+
+void SourceList::follow_tightest(Entry& entry) const {
+  ClockSample& sample = *entry.sample;
+  const WitnessVerdict verdict =
+      compare_with_witness(sample, entry.tightest.value_or(sample), options_.ns_per_tick);
+  entry.is_wide = verdict.apart_ns == 0 && verdict.witness_error_ns < sample.max_error_ns / 2;
+  const Nanoseconds distance_ns = std::abs(verdict.difference_ns);
+  entry.has_strayed = entry.is_wide && distance_ns >= options_.far_ns;
+  if (!entry.is_wide) {
+    entry.tightest = sample;
+    return;
+  }
+  // If the source is on its way to a wrong time, the sample's near end must not narrow the bound.
+  sample.max_error_ns =
+      std::max(sample.max_error_ns, saturating_add(distance_ns, verdict.witness_error_ns));
 }
 
 void SourceList::judge_free_master(Entry& entry) const {
@@ -66,31 +85,54 @@ void SourceList::judge_free_master(Entry& entry) const {
 }
 
 bool SourceList::has_common_time(const Entry& entry) const {
-  constexpr Nanoseconds kCarriedNs = 10 * kSecond;
   return common_ && entry.trouble.empty() && is_within(kCarriedNs, common_->ticks_after, entry) &&
          compare_with_witness(*entry.sample, *common_, options_.ns_per_tick).apart_ns == 0;
 }
 
-// The oscillator sides with the other source. If the jump is a correction, that source will follow.
-void SourceList::judge_jump(Entry& entry) {
+// The oscillator sides with the other source, also if that one has only just fallen silent. If the
+// jump is a correction, the other source will follow.
+void SourceList::judge_jump(Entry& entry, const Entry& other) {
   if (!entry.sample || !common_) return;
   const WitnessVerdict jump = compare_with_witness(*entry.sample, *common_, options_.ns_per_tick);
-  if (jump.apart_ns == 0 || std::abs(jump.difference_ns) < options_.far_ns) return;
-  if (std::ranges::any_of(entries_, std::bind_front(&SourceList::has_common_time, this))) {
+  const Nanoseconds distance_ns = std::abs(jump.difference_ns);
+  if (!entry.has_strayed && (jump.apart_ns == 0 || distance_ns < options_.far_ns)) {
+    const bool is_back = entry.has_jumped && dispute_ && !other.sample &&
+                         distance_ns + entry.sample->max_error_ns <= 4 * dispute_->errors_ns;
+    if (is_back) end_dispute();
+    return;
+  }
+  const bool is_refuted = other.sample ? has_common_time(other) && !other.has_strayed
+                                       : is_within(kCarriedNs, other.common_ticks, entry);
+  if (is_refuted && !other.has_jumped) {
     entry.has_jumped = true;
-  } else if (!entry.has_jumped) {
+    const Nanoseconds difference_ns =
+        &entry == &entries_.front() ? jump.difference_ns : -jump.difference_ns;
+    if (!dispute_) {
+      dispute_ = {difference_ns, entry.sample->max_error_ns + jump.witness_error_ns,
+                  entry.tightest->max_error_ns + other.tightest->max_error_ns};
+    }
+  } else if (!entry.has_jumped && !entry.has_strayed) {
     for (Entry& each : entries_) each.has_jumped = false;  // neither keeps the common time
   }
 }
 
 // While only one source answers, its own jumps tell what has become of the difference.
 void SourceList::follow_dispute(const Entry& entry, bool is_first) {
-  if (!dispute_ || !entry.sample || !entry.last) return;
+  if (!dispute_ || !entry.last) return;
   const WitnessVerdict jump =
       compare_with_witness(*entry.sample, *entry.last, options_.ns_per_tick);
   if (jump.apart_ns == 0) return;
   dispute_->difference_ns += is_first ? jump.difference_ns : -jump.difference_ns;
+  dispute_->doubt_ns += entry.sample->max_error_ns + jump.witness_error_ns;
   if (std::abs(dispute_->difference_ns) <= 2 * dispute_->errors_ns) end_dispute();
+}
+
+// A rough comparison replaces a precise one only if it contradicts it.
+void SourceList::note_difference(Nanoseconds difference_ns, Nanoseconds doubt_ns) {
+  const bool is_changed = std::abs(difference_ns - dispute_->difference_ns) > doubt_ns;
+  dispute_->errors_ns = std::min(dispute_->errors_ns, doubt_ns);
+  if (is_changed || doubt_ns <= 2 * dispute_->doubt_ns)
+    dispute_ = {difference_ns, doubt_ns, dispute_->errors_ns};
 }
 
 void SourceList::end_dispute() {
@@ -103,21 +145,30 @@ void SourceList::follow_common_time() {
     return entry.trouble.empty() && entry.sample->max_error_ns < options_.far_ns;
   };
   const Entry& serving = entries_[serving_];
-  if (std::ranges::all_of(entries_, is_narrow) || (is_narrow(serving) && has_common_time(serving)))
+  // If a dispute stays undecided, a later jump of one source does not prove the other right.
+  if (!dispute_ || std::ranges::any_of(entries_, &Entry::has_jumped))
+    decided_ticks_ = serving.sample->ticks_after;
+  if (!is_within(kCarriedNs, decided_ticks_, serving)) {
+    common_.reset();
+  } else if (std::ranges::all_of(entries_, is_narrow) ||
+             (is_narrow(serving) && has_common_time(serving))) {
     common_ = serving.sample;
+  }
 }
 
 void SourceList::compare(Entry& first, Entry& other) {
   const WitnessVerdict verdict =
-      compare_with_witness(*first.sample, *other.sample, options_.ns_per_tick);
+      compare_with_witness(first.compared(), other.compared(), options_.ns_per_tick);
   first.evidence.upstreams.push_back(
       {other.source->name(), "witness", static_cast<double>(verdict.difference_ns)});
   const Nanoseconds distance_ns = std::abs(verdict.difference_ns);
+  const Nanoseconds doubt_ns =
+      saturating_add(first.compared().max_error_ns, verdict.witness_error_ns);
   if (verdict.apart_ns == 0) {
     // A source that has lost its reference states ever larger errors. That settles nothing.
+    if (first.has_strayed || other.has_strayed) return;
     if (!dispute_ || distance_ns <= 2 * dispute_->errors_ns) return end_dispute();
-    dispute_->difference_ns = verdict.difference_ns;
-    return;
+    return note_difference(verdict.difference_ns, doubt_ns);
   }
   contradiction_ = first.source->name() + " and the kernel's clock are " + in_ms(distance_ns) +
                    " apart, more than both may be off";
@@ -127,12 +178,16 @@ void SourceList::compare(Entry& first, Entry& other) {
   const bool is_stated = other.evidence.basis == ErrorBasis::kStated;
   // An assumed error, or a copy of the PHC, is too weak a reason to outlast its own silence.
   if (has_jumped || (is_stated && other.trouble.empty())) {
-    dispute_ = {verdict.difference_ns,
-                std::min(distance_ns - verdict.apart_ns, dispute_ ? dispute_->errors_ns : kNever)};
+    if (!dispute_) dispute_ = {verdict.difference_ns, doubt_ns, doubt_ns};
+    note_difference(verdict.difference_ns, doubt_ns);
   }
   if (has_jumped) return;
   if (options_.first_is_phc || is_stated) {
-    first.sample->max_error_ns = verdict.error_ns;
+    const WitnessVerdict now =
+        compare_with_witness(*first.sample, *other.sample, options_.ns_per_tick);
+    first.sample->max_error_ns =
+        std::max(first.sample->max_error_ns,
+                 saturating_add(std::abs(now.difference_ns), now.witness_error_ns));
     first.sample->is_disputed = true;
     contradiction_ += ": the bound holds both";
   }
@@ -150,7 +205,7 @@ void SourceList::apply_dispute(Entry& entry, const Entry& other) {
   }
   const Nanoseconds distance_ns = std::abs(dispute_->difference_ns);
   entry.sample->max_error_ns =
-      saturating_add(entry.sample->max_error_ns, saturating_add(distance_ns, dispute_->errors_ns));
+      saturating_add(entry.sample->max_error_ns, saturating_add(distance_ns, dispute_->doubt_ns));
   entry.sample->is_disputed = true;
   contradiction_ = entries_.front().source->name() + " and the kernel's clock were " +
                    in_ms(distance_ns) +
@@ -160,10 +215,15 @@ void SourceList::apply_dispute(Entry& entry, const Entry& other) {
 void SourceList::judge_pair(Entry& first, Entry& other) {
   const bool has_both = first.sample && other.sample;
   for (Entry& entry : entries_) {
-    if (!has_both) follow_dispute(entry, &entry == &first);
-    if (entry.sample) entry.last = entry.sample;
+    // A wide sample does not tell where its source is.
+    if (entry.sample && !entry.is_wide) {
+      if (!has_both) follow_dispute(entry, &entry == &first);
+      entry.last = entry.sample;
+    }
+    if (has_common_time(entry)) entry.common_ticks = entry.sample->ticks_after;
   }
-  for (Entry& entry : entries_) judge_jump(entry);
+  judge_jump(first, other);
+  judge_jump(other, first);
   if (has_both) compare(first, other);
   apply_dispute(first, other);
   apply_dispute(other, first);
@@ -186,12 +246,26 @@ std::size_t SourceList::choose() const {
   return has_just_failed ? serving_ : *best;
 }
 
+// If the first source measures the kernel's clock, it is wide for a while after the other source's
+// daemon has slewed that clock. The daemon may have been misled, and must not serve unchecked.
+bool SourceList::outlasts_slew(std::size_t chosen) {
+  constexpr Nanoseconds kWideNs = 60 * kSecond;
+  const Entry& first = entries_.front();
+  if (options_.first_is_phc || !first.trouble.empty()) {
+    first_best_ticks_.reset();
+    return false;
+  }
+  if (chosen == 0) first_best_ticks_ = first.sample->ticks_after;
+  return is_within(kWideNs, first_best_ticks_, first);
+}
+
 Result<ClockSample> SourceList::sample() {
   for (Entry& entry : entries_) read(entry);
   for (Entry& entry : entries_) judge_free_master(entry);
   contradiction_.clear();
   if (entries_.size() == 2) judge_pair(entries_[0], entries_[1]);
-  const std::size_t before = std::exchange(serving_, choose());
+  const std::size_t chosen = choose();
+  const std::size_t before = std::exchange(serving_, outlasts_slew(chosen) ? 0 : chosen);
   if (serving_ != before) served_ticks_.reset();
   const Entry& serving = entries_[serving_];
   if (!serving.trouble.empty()) return Error{serving.trouble};

@@ -11,9 +11,10 @@
 namespace driftlock {
 
 struct WitnessVerdict {
-  Nanoseconds difference_ns = 0;  // of the reading from the witness's
-  Nanoseconds apart_ns = 0;       // between the two bounds; 0 = they overlap
-  Nanoseconds error_ns = 0;       // of the reading: its own, or wide enough to hold both
+  Nanoseconds difference_ns = 0;     // of the reading from the witness's
+  Nanoseconds apart_ns = 0;          // between the two bounds; 0 = they overlap
+  Nanoseconds error_ns = 0;          // of the reading: its own, or wide enough to hold both
+  Nanoseconds witness_error_ns = 0;  // at the time of the reading
 };
 
 // `tolerance`: how far the local oscillator may be from nominal, between the two readings.
@@ -35,13 +36,12 @@ struct WitnessVerdict {
   WitnessVerdict verdict;
   verdict.difference_ns = saturating_add(sample.tai_ns, -witness.tai_ns) - std::llround(between_ns);
   verdict.error_ns = sample.max_error_ns;
-  const Nanoseconds reach = saturating_add(
-      saturating_add(sample.max_error_ns, witness.max_error_ns), std::llround(doubt_ns));
+  verdict.witness_error_ns = saturating_add(witness.max_error_ns, std::llround(doubt_ns));
+  const Nanoseconds reach = saturating_add(sample.max_error_ns, verdict.witness_error_ns);
   const Nanoseconds distance = std::abs(verdict.difference_ns);
   if (distance <= reach) return verdict;
   verdict.apart_ns = distance - reach;
-  verdict.error_ns =
-      saturating_add(saturating_add(distance, witness.max_error_ns), std::llround(doubt_ns));
+  verdict.error_ns = saturating_add(distance, verdict.witness_error_ns);
   return verdict;
 }
 

@@ -32,7 +32,8 @@ unit_modules = {
       ['clock_chrony', 'clock_cloud', 'clock_estimator', 'clock_foreign_steps', 'clock_kalman',
        'clock_keeper_search', 'clock_keeper', 'clock_model', 'clock_ntpd', 'clock_ptp4l_events', 'clock_ptp4l',
        'clock_recording', 'clock_same_clock', 'clock_segment', 'clock_slewed', 'clock_source', 'clock_stability',
-       'clock_sync_offsets', 'clock_told_error', 'hardware_stamps', 'published_steps', 'source_incidents', 'source_list',
+       'clock_sync_offsets', 'clock_told_error', 'daemon_incidents', 'hardware_stamps',
+       'published_steps', 'source_incidents', 'source_list',
        'wild_readings'],
       [clock_workbench_dep, hw_dep, driftlock_clock_dep, eigen_dep, declare_dependency(sources: discipline_source)]],
     'predict': [

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "hw/clock/ntp/chrony_message.hpp"
+#include "hw/clock/time_host.hpp"
 
 namespace driftlock {
 
@@ -17,19 +18,18 @@ struct ChronyAddress {
   std::string socket_path = "/var/run/chrony/chronyd.sock";
 };
 
-class ChronyClient {
+class ChronyClient final : public ChronyLink {
  public:
   explicit ChronyClient(ChronyAddress address);
-  ~ChronyClient();
+  ~ChronyClient() override;
   ChronyClient(const ChronyClient&) = delete;
   ChronyClient& operator=(const ChronyClient&) = delete;
 
-  [[nodiscard]] Result<ChronyTracking> tracking(Nanoseconds timeout_ns);
-  [[nodiscard]] Result<std::vector<ChronyUpstream>> upstreams(Nanoseconds timeout_ns);
-  // Statistics of those upstreams, as many as chronyd answers in time.
+  [[nodiscard]] Result<ChronyTracking> tracking(Nanoseconds timeout_ns) override;
+  [[nodiscard]] Result<std::vector<ChronyUpstream>> upstreams(Nanoseconds timeout_ns) override;
   [[nodiscard]] std::vector<ClockUpstream> statistics(std::span<const ChronyUpstream> upstreams,
-                                                      Nanoseconds timeout_ns);
-  [[nodiscard]] std::string name() const;
+                                                      Nanoseconds timeout_ns) override;
+  [[nodiscard]] std::string name() const override;
 
  private:
   template <typename Parse>

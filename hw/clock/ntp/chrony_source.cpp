@@ -2,25 +2,27 @@
 
 #include <algorithm>
 #include <cmath>
-#include <ctime>
 
 #include "hw/clock/reference_bound.hpp"
-#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 
-ChronySource::ChronySource(std::unique_ptr<ClockSource> clock, const ChronyOptions& options)
-    : clock_(std::move(clock)), options_(options), client_({options.port, options.socket_path}) {}
+ChronySource::ChronySource(std::unique_ptr<ClockSource> clock, const ChronyOptions& options,
+                           TimeHost& host)
+    : clock_(std::move(clock)),
+      options_(options),
+      host_(host),
+      client_(host.chronyd({options.port, options.socket_path})) {}
 
 // The sources say once a second when they were last heard.
 Status ChronySource::listen() {
-  const Nanoseconds now_ns = monotonic_ns();
+  const Nanoseconds now_ns = host_.monotonic_ns();
   if (listened_at_ns_ == 0 || now_ns - listened_at_ns_ >= kSecond) {
-    const auto upstreams = client_.upstreams(options_.timeout_ns);
+    const auto upstreams = client_->upstreams(options_.timeout_ns);
     if (!upstreams.ok()) return upstreams.error();
     measurements_ = upstreams.value();
     silence_ = judge_chrony_silence(upstreams.value());
-    upstreams_ = client_.statistics(upstreams.value(), options_.timeout_ns);
+    upstreams_ = client_->statistics(upstreams.value(), options_.timeout_ns);
     listened_at_ns_ = now_ns;
   }
   if (!silence_.silent) return done();
@@ -37,8 +39,8 @@ void ChronySource::judge_reference() {
 }
 
 Result<ClockSample> ChronySource::sample() {
-  const Nanoseconds asked_at_ns = monotonic_ns();
-  const Result<ChronyTracking> told = client_.tracking(options_.timeout_ns);
+  const Nanoseconds asked_at_ns = host_.monotonic_ns();
+  const Result<ChronyTracking> told = client_->tracking(options_.timeout_ns);
   answered_ = told.ok();
   if (!told.ok()) return told.error();
   if (told->last_offset_s != tracking_.last_offset_s) listened_at_ns_ = 0;  // a new measurement
@@ -54,11 +56,11 @@ Result<ClockSample> ChronySource::sample() {
   Result<ClockSample> sample = clock_->sample();
   if (!sample.ok()) return sample;
   // On a busy machine the report is old by now. chronyd accepts a skew of up to 1,000 ppm.
-  const double aged_ns = 1e-3 * static_cast<double>(monotonic_ns() - asked_at_ns);
+  const double aged_ns = 1e-3 * static_cast<double>(host_.monotonic_ns() - asked_at_ns);
   const double drifted_ns = aged_ns + silence_.overdue_s * options_.worst_case_drift_ppb;
   sample->max_error_ns =
       std::max(error.value(), measured_chrony_error(tracking_, measurements_)) + reference_ns_ +
-      steps_.update(read_boot_time(), tracking_.last_offset_s, tracking_.correction_s) +
+      steps_.update(host_.boot_time(), tracking_.last_offset_s, tracking_.correction_s) +
       static_cast<Nanoseconds>(std::ceil(drifted_ns));
   sample->estimated_error_ns = static_cast<Nanoseconds>(tracking_.rms_offset_s * 1e9);
   sample->synchronized = true;

@@ -27,10 +27,11 @@ struct ChronyOptions {
 class ChronySource final : public ClockSource {
  public:
   // `clock` reads the system clock; its own max_error_ns is replaced by chronyd's.
-  ChronySource(std::unique_ptr<ClockSource> clock, const ChronyOptions& options);
+  ChronySource(std::unique_ptr<ClockSource> clock, const ChronyOptions& options,
+               TimeHost& host = this_host());
 
   [[nodiscard]] Result<ClockSample> sample() override;
-  [[nodiscard]] std::string name() const override { return client_.name(); }
+  [[nodiscard]] std::string name() const override { return client_->name(); }
   [[nodiscard]] ClockEvidence evidence() const override;
   [[nodiscard]] const ChronyTracking& tracking() const { return tracking_; }
   // Whether chronyd has answered the latest question, whatever it said.
@@ -42,7 +43,8 @@ class ChronySource final : public ClockSource {
 
   std::unique_ptr<ClockSource> clock_;
   ChronyOptions options_;
-  ChronyClient client_;
+  TimeHost& host_;
+  std::unique_ptr<ChronyLink> client_;
   ChronyTracking tracking_;
   std::vector<ClockUpstream> upstreams_;
   std::vector<ChronyUpstream> measurements_;

@@ -194,7 +194,7 @@ Result<ClockSample> NtpdSource::sample() {
   Result<ClockSample> sample = clock_->sample();
   if (!sample.ok()) return sample;
   sample->max_error_ns =
-      error.value() + steps_.update(read_boot_time(), -state_.offset_s, state_.offset_s);
+      error.value() + steps_.update(this_host().boot_time(), -state_.offset_s, state_.offset_s);
   sample->estimated_error_ns = error.value() / 3;
   sample->synchronized = true;
   return sample;

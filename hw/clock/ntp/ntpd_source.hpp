@@ -12,6 +12,7 @@
 #include <string>
 
 #include "hw/clock/foreign_steps.hpp"
+#include "hw/clock/time_host.hpp"
 #include "src/clock/offset_trend.hpp"
 #include "src/clock/source.hpp"
 

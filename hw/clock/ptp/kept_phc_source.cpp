@@ -1,11 +1,8 @@
 #include "hw/clock/ptp/kept_phc_source.hpp"
 
 #include <cmath>
-#include <ctime>
 
 #include "hw/clock/reference_bound.hpp"
-#include "hw/os/monotonic_time.hpp"
-#include "hw/os/tick_counter.hpp"
 
 namespace driftlock {
 // Names that the kernel's drivers register: ptp_kvm, hv_util, virtio_rtc, ptp_vmclock, ena.
@@ -20,18 +17,19 @@ PhcNature phc_nature(const std::string& clock_name) {
 }
 
 KeptPhcSource::KeptPhcSource(std::unique_ptr<ClockSource> phc, std::unique_ptr<ClockSource> kernel,
-                             const KeptPhcOptions& options)
-    : phc_(phc.get()),
-      ptp4l_(std::make_unique<Ptp4lSource>(std::move(phc), options.ptp4l)),
+                             const KeptPhcOptions& options, TimeHost& host)
+    : host_(host),
+      phc_(phc.get()),
+      ptp4l_(std::make_unique<Ptp4lSource>(std::move(phc), options.ptp4l, host)),
       kernel_(std::move(kernel)),
       options_(options),
       nature_(phc_nature(phc_clock_name(options.device, options.sys))),
-      timescale_(options.tai_offset_ns, nominal_ns_per_tick()) {
+      timescale_(options.tai_offset_ns, host.ns_per_tick()) {
   ptp4l_->judge({JudgedClock::kPhc, phc_index(options.device, options.sys), options.added_ns});
 }
 
 void KeptPhcSource::ask_witness() {
-  const Nanoseconds now_ns = monotonic_ns();
+  const Nanoseconds now_ns = host_.monotonic_ns();
   if (asked_at_ns_ != 0 && now_ns - asked_at_ns_ < kSecond) return;
   asked_at_ns_ = now_ns;
   witness_.reset();
@@ -98,7 +96,7 @@ Status KeptPhcSource::bound(ClockSample& sample) {
     evidence_.basis = ErrorBasis::kAssumed;
     sample.max_error_ns = options_.unstated_error_ns;
   } else if (witness_bounds()) {
-    const auto verdict = compare_with_witness(sample, *witness_, nominal_ns_per_tick());
+    const auto verdict = compare_with_witness(sample, *witness_, host_.ns_per_tick());
     evidence_ = kernel_->evidence();
     evidence_.stated = "distance from the kernel's clock, and that clock's error";
     sample.max_error_ns = saturating_add(std::abs(verdict.difference_ns), witness_->max_error_ns);

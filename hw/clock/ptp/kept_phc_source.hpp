@@ -43,7 +43,7 @@ class KeptPhcSource final : public ClockSource {
  public:
   // `phc` is the bare device, `kernel` the machine's own clock, the witness.
   KeptPhcSource(std::unique_ptr<ClockSource> phc, std::unique_ptr<ClockSource> kernel,
-                const KeptPhcOptions& options);
+                const KeptPhcOptions& options, TimeHost& host = this_host());
 
   [[nodiscard]] Result<ClockSample> sample() override;
   [[nodiscard]] std::string name() const override;
@@ -58,6 +58,7 @@ class KeptPhcSource final : public ClockSource {
   [[nodiscard]] Status place(ClockSample& sample);
   [[nodiscard]] Status bound(ClockSample& sample);
 
+  TimeHost& host_;
   ClockSource* phc_;                     // the device that ptp4l_ judges
   std::unique_ptr<Ptp4lSource> ptp4l_;   // owns phc_
   std::unique_ptr<ClockSource> kernel_;  // the witness

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "hw/clock/ptp/pmc_message.hpp"
+#include "hw/clock/time_host.hpp"
 #include "src/base/result.hpp"
 
 namespace driftlock {
@@ -19,17 +20,15 @@ struct PmcOptions {
   std::optional<std::uint8_t> transport_specific;  // if unset, it is detected
 };
 
-class PmcClient {
+class PmcClient final : public Ptp4lLink {
  public:
   explicit PmcClient(PmcOptions options);
-  ~PmcClient();
+  ~PmcClient() override;
   PmcClient(const PmcClient&) = delete;
   PmcClient& operator=(const PmcClient&) = delete;
 
-  [[nodiscard]] Result<Ptp4lState> ask(Nanoseconds timeout_ns);
-  // Adds what ptp4l tells of its clock to the `state` of a successful ask(). An Error if ptp4l is
-  // silent; a refusal is none.
-  [[nodiscard]] Status ask_which_clock(Ptp4lState& state, Nanoseconds timeout_ns);
+  [[nodiscard]] Result<Ptp4lState> ask(Nanoseconds timeout_ns) override;
+  [[nodiscard]] Status ask_which_clock(Ptp4lState& state, Nanoseconds timeout_ns) override;
 
  private:
   [[nodiscard]] Status connect();

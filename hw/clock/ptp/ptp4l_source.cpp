@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "hw/os/interface.hpp"
-#include "hw/os/monotonic_time.hpp"
 
 namespace driftlock {
 namespace {
@@ -80,20 +79,13 @@ bool is_starved(const Ptp4lState& state, Nanoseconds silence_ns) {
          static_cast<double>(silence_ns) >= kIntervals * sync_interval_ns(state);
 }
 
-Nanoseconds read_kernel_clock(clockid_t clock) {
-  timespec now{};
-  clock_gettime(clock, &now);
-  return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
-}
-
 // The sum of all slews and steps of the kernel's clock. Of three readings the tightest counts.
-Nanoseconds read_steered_ns() {
+Nanoseconds read_steered_ns(TimeHost& host) {
   std::pair<Nanoseconds, Nanoseconds> best{kNever, 0};
   for (int i = 0; i < 3; ++i) {
-    const Nanoseconds before_ns = read_kernel_clock(CLOCK_MONOTONIC_RAW);
-    const Nanoseconds time_ns = read_kernel_clock(CLOCK_TAI);
-    best =
-        std::min(best, {read_kernel_clock(CLOCK_MONOTONIC_RAW) - before_ns, time_ns - before_ns});
+    const Nanoseconds before_ns = host.read(CLOCK_MONOTONIC_RAW);
+    const Nanoseconds time_ns = host.read(CLOCK_TAI);
+    best = std::min(best, {host.read(CLOCK_MONOTONIC_RAW) - before_ns, time_ns - before_ns});
   }
   return best.second;
 }
@@ -135,10 +127,12 @@ Result<Nanoseconds> judge_ptp4l(const Ptp4lState& state, double worst_offset_ns,
                         earlier_hops_ns(state, worst_offset_ns, options));
 }
 
-Ptp4lSource::Ptp4lSource(std::unique_ptr<ClockSource> clock, const Ptp4lOptions& options)
+Ptp4lSource::Ptp4lSource(std::unique_ptr<ClockSource> clock, const Ptp4lOptions& options,
+                         TimeHost& host)
     : clock_(std::move(clock)),
       options_(options),
-      client_({options.socket_path, options.domain, options.transport_specific}) {}
+      host_(host),
+      client_(host.ptp4l({options.socket_path, options.domain, options.transport_specific})) {}
 
 void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
   const bool first = state_.port_state == PtpPortState::kUnknown;
@@ -171,9 +165,9 @@ void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
 }
 
 Result<Ptp4lState> Ptp4lSource::ask() {
-  Result<Ptp4lState> told = client_.ask(options_.timeout_ns);
+  Result<Ptp4lState> told = client_->ask(options_.timeout_ns);
   if (!told.ok() || judged_.kind == JudgedClock::kCopyOfPhc) return told;
-  const Status asked = client_.ask_which_clock(*told, options_.timeout_ns);
+  const Status asked = client_->ask_which_clock(*told, options_.timeout_ns);
   if (!asked.ok()) return asked.error();
   if (judged_.kind == JudgedClock::kPhc && told->phc_index < 0 && !told->interface.empty())
     told->phc_index = timestamping_of(told->interface).value_or(TimestampAbilities{}).phc;
@@ -187,7 +181,7 @@ void Ptp4lSource::compare_times(const ClockSample& sample, const Question& befor
   Nanoseconds lag_ns = sample.tai_ns - judged_.added_ns - sync_ns;
   if (judged_.kind != JudgedClock::kPhc) {
     // Software time stamps are UTC. A PHC that phc2sys copies shows TAI or UTC.
-    const Nanoseconds utc_lag_ns = read_kernel_clock(CLOCK_REALTIME) - sync_ns;
+    const Nanoseconds utc_lag_ns = host_.read(CLOCK_REALTIME) - sync_ns;
     if (judged_.kind == JudgedClock::kKernel || std::abs(utc_lag_ns) < std::abs(lag_ns))
       lag_ns = utc_lag_ns;
   }
@@ -197,17 +191,28 @@ void Ptp4lSource::compare_times(const ClockSample& sample, const Question& befor
   const bool is_first = before.at_ns == 0;
   const Nanoseconds unseen_ns = is_first ? std::llround(2 * sync_interval_ns(state_)) : 0;
   const Question& since = is_first ? last_question_ : before;
-  sync_times_.add(lag_ns, monotonic_ns() - since.at_ns + unseen_ns);
-  steered_at_sync_ns_ = {since.steered_ns, read_steered_ns()};
+  sync_times_.add(lag_ns, host_.monotonic_ns() - since.at_ns + unseen_ns);
+  const Question now{host_.monotonic_ns(), read_steered_ns(host_)};
+  if (const Question earlier = std::exchange(after_sync_, now); earlier.at_ns != 0) {
+    usual_steering_ = static_cast<double>(now.steered_ns - earlier.steered_ns) /
+                      static_cast<double>(std::max<Nanoseconds>(now.at_ns - earlier.at_ns, 1));
+  }
+  before_sync_ = since;
   if (!options_.free_running && follows(state_, options_)) uneven_.add_sync(since.steered_ns);
 }
 
 // ptp4l's offset is as old as its Sync. Any daemon may have slewed or set the kernel's clock since.
 Nanoseconds Ptp4lSource::steered_since_sync_ns() const {
   if (judged_.kind != JudgedClock::kKernel || !follows(state_, options_)) return 0;
-  const Nanoseconds now_ns = read_steered_ns();
-  return uneven_.error_ns() + std::max(std::abs(now_ns - steered_at_sync_ns_[0]),
-                                       std::abs(now_ns - steered_at_sync_ns_[1]));
+  const Question now{host_.monotonic_ns(), read_steered_ns(host_)};
+  double most_ns = 0.0;
+  for (const Question& then : {before_sync_, after_sync_}) {
+    const auto steered_ns = static_cast<double>(now.steered_ns - then.steered_ns);
+    // The usual steering only cancels the oscillator's drift, so its absence moves the clock too.
+    const double usual_ns = usual_steering_ * static_cast<double>(now.at_ns - then.at_ns);
+    most_ns = std::max({most_ns, std::abs(steered_ns), std::abs(steered_ns - usual_ns)});
+  }
+  return uneven_.error_ns() + std::llround(most_ns);
 }
 
 // Nothing corrects the oscillator while a Sync is overdue.
@@ -218,11 +223,11 @@ Nanoseconds Ptp4lSource::overdue_drift_ns(Nanoseconds silence_ns) const {
 }
 
 Result<ClockSample> Ptp4lSource::sample() {
-  const Question question{monotonic_ns(), read_steered_ns()};
+  const Question question{host_.monotonic_ns(), read_steered_ns(host_)};
   const Result<Ptp4lState> told = ask();
   answered_ = told.ok();
   if (!told.ok()) return told.error();
-  const Nanoseconds now_ns = monotonic_ns();
+  const Nanoseconds now_ns = host_.monotonic_ns();
   note(told.value(), now_ns);
   Result<ClockSample> sample = clock_->sample();
   if (!sample.ok()) return sample;
@@ -231,8 +236,14 @@ Result<ClockSample> Ptp4lSource::sample() {
   const Nanoseconds silence_ns = now_ns - fed_at_ns_;
   const double worst = offsets_.worst_ns(silence_ns, sync_interval_ns(state_)) +
                        (options_.free_running ? offsets_.accumulated_ns() : 0.0);
+  if (judged_.kind == JudgedClock::kPhc) {
+    continuity_.add(*sample, state_.ingress_ns, 1e9 * worst / sync_interval_ns(state_),
+                    host_.ns_per_tick());
+  }
   const Result<Nanoseconds> error = judge_ptp4l(state_, worst, options_);
   if (!error.ok()) return error.error();
+  if (follows(state_, options_) && !continuity_.is_measured())
+    return Error{"the PTP clock may have been set since ptp4l's last Sync"};
   if (follows(state_, options_) && (state_.ingress_ns == 0 || is_starved(state_, silence_ns)))
     return Error{"ptp4l hears no Sync from its master any more"};
   if (follows(state_, options_) && !offsets_.are_fresh())

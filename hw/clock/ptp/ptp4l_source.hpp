@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "hw/clock/ptp/phc_continuity.hpp"
 #include "hw/clock/ptp/pmc_client.hpp"
 #include "hw/clock/ptp/same_clock.hpp"
 #include "hw/clock/ptp/sync_offsets.hpp"
@@ -52,7 +53,8 @@ struct Ptp4lOptions {
 class Ptp4lSource final : public ClockSource {
  public:
   // `clock` is what ptp4l steers; its own max_error_ns counts on top.
-  Ptp4lSource(std::unique_ptr<ClockSource> clock, const Ptp4lOptions& options);
+  Ptp4lSource(std::unique_ptr<ClockSource> clock, const Ptp4lOptions& options,
+              TimeHost& host = this_host());
   // Says what `clock` is, if it is not the kernel's clock under ptp4l.
   void judge(const JudgedClock& clock) { judged_ = clock; }
 
@@ -81,7 +83,8 @@ class Ptp4lSource final : public ClockSource {
 
   std::unique_ptr<ClockSource> clock_;
   Ptp4lOptions options_;
-  PmcClient client_;
+  TimeHost& host_;
+  std::unique_ptr<Ptp4lLink> client_;
   Ptp4lState state_;
   OffsetTrend trend_;
   SyncOffsets offsets_;  // in free running: by how much they changed
@@ -89,8 +92,11 @@ class Ptp4lSource final : public ClockSource {
   SyncTimes sync_times_;
   std::int64_t compared_ingress_ns_ = 0;
   Question last_question_;
-  std::array<Nanoseconds, 2> steered_at_sync_ns_{};  // before and after the latest Sync
+  Question before_sync_;  // the latest Sync
+  Question after_sync_;
+  double usual_steering_ = 0.0;  // ns for each ns, between the last two Syncs
   UnevenSteering uneven_;
+  PhcContinuity continuity_;
   bool answered_ = false;
   bool has_new_master_ = false;  // and fewer than 8 offsets from it
   Nanoseconds assumed_ns_ = 0;   // part of the latest error that nobody states

@@ -23,7 +23,15 @@ Result<Nanoseconds> TimescaleFinder::find(const ClockSample& phc,
                                           const std::optional<ClockSample>& kernel,
                                           AnnouncedScale announced,
                                           Nanoseconds announced_offset_ns) {
-  if (last_ && std::abs(difference(phc, *last_)) > tai_offset_ns_ / 2) has_jumped_ = true;
+  if (last_ && std::abs(difference(phc, *last_)) > tai_offset_ns_ / 2) {
+    has_jumped_ = true;
+    // Without the kernel's clock, the timescale in which the PHC has not jumped is the likelier.
+    if (to_tai_ns_ && !kernel) {
+      const Nanoseconds other_ns = tai_offset_ns_ - *to_tai_ns_;
+      if (std::abs(difference(phc, *last_) + other_ns - *to_tai_ns_) < kSecond)
+        to_tai_ns_ = other_ns;
+    }
+  }
   last_ = phc;
   // TAI - UTC has only ever grown. A grandmaster that vouches for less has a true TAI and an old
   // offset, or has made its time from UTC and that offset.

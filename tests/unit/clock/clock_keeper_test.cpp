@@ -134,7 +134,8 @@ TEST(SilentKeeper, AClockThatIsSlewedByItsFrequencyHasNoBound) {
   EXPECT_TRUE(rate.update(12'000.0, kSecond));
   EXPECT_TRUE(rate.update(20'000.0, 2 * kSecond));
   EXPECT_FALSE(rate.update(300'000.0, 3 * kSecond));
-  EXPECT_TRUE(rate.update(15'000.0, 4 * kSecond));
+  EXPECT_FALSE(rate.update(15'000.0, 4 * kSecond)) << "the servo may overshoot";
+  EXPECT_TRUE(rate.update(15'000.0, 6 * kSecond));
   EXPECT_FALSE(SteadyRate().update(50e6, kSecond));  // the first thing seen is no excuse
 }
 
