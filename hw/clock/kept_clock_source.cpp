@@ -117,7 +117,9 @@ bool KeptClockSource::still_answers(bool answered) {
 Result<ClockSample> KeptClockSource::sample_copied_phc() {
   const Result<KernelClockState> state = host_.kernel_state();
   if (!state.ok()) return state.error();
-  const bool steady = rate_.update(state->steering_ppb, host_.monotonic_ns());
+  // phc2sys clears the kernel's maximum error at each update, and the kernel adds 500 ppm.
+  const Nanoseconds idle_ns = state->synchronized ? state->max_error_ns * 2000 : 0;
+  const bool steady = rate_.update(state->steering_ppb, host_.monotonic_ns(), idle_ns);
   const Result<Nanoseconds> kept = judge_silent_keeper(keeper_, state.value(), steady, options_);
   Result<ClockSample> sample = ask_keeper(*ptp4l_);
   // phc2sys also slews if the PHC was set, which ptp4l notices only with its next Sync.

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cmath>
+#include <optional>
+#include <utility>
 
 #include "src/base/time.hpp"
 
@@ -20,12 +22,22 @@ class SteadyRate {
   // A servo that overshoots has the usual rate for one update, with the clock still off.
   static constexpr Nanoseconds kSettlingNs = 3 * kSecond;
 
-  [[nodiscard]] bool update(double steering_ppb, Nanoseconds now_ns) {
-    if (!is_usual(steering_ppb, now_ns)) settled_at_ns_ = now_ns + kSettlingNs;
-    return now_ns >= settled_at_ns_;
+  // `idle_ns`: the time since the keeper's last update. A keeper that has stopped settles nothing.
+  [[nodiscard]] bool update(double steering_ppb, Nanoseconds now_ns, Nanoseconds idle_ns = 0) {
+    const bool is_unseen = follows_pause(now_ns);
+    if (!is_usual(steering_ppb, now_ns) || is_unseen) settled_at_ns_ = now_ns + kSettlingNs;
+    if (settled_at_ns_ && now_ns - idle_ns >= *settled_at_ns_) settled_at_ns_.reset();
+    return !settled_at_ns_;
   }
 
  private:
+  // While the node was paused, the keeper may have slewed the clock.
+  [[nodiscard]] bool follows_pause(Nanoseconds now_ns) {
+    const Nanoseconds gap_ns = now_ns - std::exchange(seen_ns_, now_ns).value_or(now_ns);
+    const Nanoseconds before_ns = std::exchange(gap_ns_, gap_ns);
+    return before_ns != 0 && gap_ns > kSecond && gap_ns > 4 * before_ns;
+  }
+
   [[nodiscard]] bool is_usual(double steering_ppb, Nanoseconds now_ns) {
     constexpr double kMemory = 64.0;
     if (std::fabs(steering_ppb) > kCrystal_ppb) return false;
@@ -41,7 +53,9 @@ class SteadyRate {
     return false;
   }
 
-  Nanoseconds settled_at_ns_ = 0;
+  std::optional<Nanoseconds> settled_at_ns_;  // none: it has settled
+  std::optional<Nanoseconds> seen_ns_;
+  Nanoseconds gap_ns_ = 0;  // between the last two readings
   bool known_ = false;
   double usual_ppb_ = 0.0;
   Nanoseconds off_since_ns_ = 0;
