@@ -47,6 +47,7 @@ def check_shows(browser, site, screenshots):
             browser.screenshot(pathlib.Path(screenshots) / "light.png")
         check_phone(browser, screenshots)
     until("the queue is seen to end", lambda: "Nobody waits" in text_of(browser, "#hot"))
+    until("the holds are counted", lambda: re.search(r"\n0\t.*\t[12]\t≤ .*\t≤ ", text_of(browser, "#times")))
 
 
 def check_prediction(browser, site):
@@ -105,6 +106,7 @@ def check_teams(browser, site):
             browser.resize(width, 1500)
             until("the holder has room", lambda: browser.script(
                 "return document.querySelector('#holders td.who').offsetWidth / innerWidth") > 0.2)
+    until("its holds have a row", lambda: re.search(r"\n10\t0\t\t\t1\t≤ ", text_of(browser, "#times")))
     (wrong := site.folder / "wrong.toml").write_text(key_entry(key="5a" * 32))
     wrong.chmod(0o600)
     site.call("--key-file", wrong, "--timeout", "500ms", "ping", code=3)
