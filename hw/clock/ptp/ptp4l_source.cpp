@@ -230,6 +230,8 @@ Result<ClockSample> Ptp4lSource::sample() {
   const Nanoseconds now_ns = host_.monotonic_ns();
   note(told.value(), now_ns);
   Result<ClockSample> sample = clock_->sample();
+  // While the kernel's clock gives no reading, nothing places its steps before or after a Sync.
+  if (!sample.ok() && judged_.kind == JudgedClock::kKernel) offsets_.interrupt();
   if (!sample.ok()) return sample;
   compare_times(*sample, std::exchange(last_question_, question));
   if (const Status same = check_clock_identity(state_, judged_); !same.ok()) return same.error();
