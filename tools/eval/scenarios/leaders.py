@@ -53,7 +53,7 @@ def run(stage: Stage, length_s: float) -> str:
         servers = [stage.node(0), stage.node(1, "predict.mode=off")]
         stage.start("node", ["etcd", "--data-dir", stage.memory / "etcd", "--listen-client-urls", ETCD_URL,
                              "--advertise-client-urls", ETCD_URL, "--listen-peer-urls", f"http://{NODE_ADDRESS}:2380",
-                             "--logger=zap", "--log-level=error"], subprocess.DEVNULL)
+                             "--enable-grpc-gateway=false", "--logger=zap", "--log-level=error"], subprocess.DEVNULL)
         stage.agent()
         trials = {fault: [Trial(stage, f"{fault}{column}", elector)
                           for column, elector in enumerate(electors(stage, fault, servers))] for fault in FAULTS}
