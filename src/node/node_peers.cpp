@@ -93,6 +93,7 @@ Status Node::open_cluster() {
   const ssize_t random = getrandom(&start_, sizeof(start_), 0);
   DRIFTLOCK_ASSERT(random == sizeof(start_));
   if (cluster_keys_.empty()) {
+    life_->forget_map();
     open_single();
     return done();
   }

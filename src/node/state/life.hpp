@@ -87,6 +87,8 @@ class Life {
   [[nodiscard]] std::uint64_t home() const { return home_; }
   // The newest map version that an earlier incarnation has seen; 0: none.
   [[nodiscard]] std::uint64_t map_version_before() const { return map_version_before_; }
+  // For a single node. If it later founds a cluster, the empty etcd is then no sign of a loss.
+  void forget_map() { map_version_ = 0; }
 
   // The next incarnation's epochs and tokens are higher, even outside the cluster. Written with the
   // next record. caller: the cluster thread.

@@ -54,6 +54,12 @@ def case_a_node_is_pointed_at_a_copy(service):
     play(service, operator, [operator.keep_lock, operator.point_node_at_copy])
 
 
+def case_holders_stay_through_changes_of_etcd(service):
+    operator = InstalledOperator(service, random.Random(1))
+    play(service, operator, [operator.keep_lock, operator.use_external_etcd_and_return],
+         servers=operator.SERVERS, key="made/client/client.key")
+
+
 def play_installed(seed, service):
     operator = InstalledOperator(service, random.Random(seed))
     first = [operator.keep_lock, operator.revoke_key, operator.back_up]
