@@ -245,12 +245,16 @@ int check_drained_node(const ClusterSettings& settings, const json& question,
                          action + "` at node " + text(question, "node"));
 }
 
-// A node refuses to remove a peer for a few seconds after that peer's death.
+// A node refuses to remove a peer for a few seconds after that peer's death. It also needs a moment
+// to learn that a peer has stopped.
 AdminAnswer ask_when_due(const ClusterSettings& settings, const json& question,
                          const Report& report) {
   AdminAnswer answer = ask_admin(settings, question);
-  if (answer.reason() == "too_soon") report.note("waiting until the node can be removed safely");
-  while (answer.reason() == "too_soon") {
+  bool has_noted = false;
+  for (int tries_left = 16;
+       answer.reason() == "too_soon" || (answer.reason() == "still_there" && tries_left-- > 0);) {
+    if (answer.reason() == "too_soon" && !std::exchange(has_noted, true))
+      report.note("waiting until the node can be removed safely");
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
     answer = ask_admin(settings, question);
   }

@@ -126,9 +126,11 @@ json remove(ClusterThread& cluster, std::int64_t id) {
   bool is_known = node == id && report.voters.contains(node);
   for (const ClusterReport::NodeLine& line : report.nodes) {
     if (line.record.id != id) continue;
-    if (line.alive || node == report.self) return {{"error", who + " runs: stop it first"}};
+    if (line.alive || node == report.self)
+      return {{"error", who + " runs: stop it first"}, {"reason", "still_there"}};
     if (line.slots != 0 && report.serving && std::ranges::count(report.awaited, node) == 0)
-      return {{"error", who + " still owns slots: repeat the command once they are taken over"}};
+      return {{"error", who + " still owns slots: repeat the command once they are taken over"},
+              {"reason", "still_there"}};
     is_known = true;
   }
   if (!is_known) return {{"error", "there is no " + who}, {"reason", "no_such_node"}};

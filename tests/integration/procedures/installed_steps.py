@@ -108,8 +108,8 @@ class InstalledOperator:
         node = self._id_of(leaving)
         leaving.node.stop(30)
         self.running.remove(leaving)
-        for _ in range(self.random.choice((1, 2))):
-            self._any().run("driftlock", "cluster", "remove", node, check=False)
+        for attempt in range(self.random.choice((1, 2))):
+            self._any().run("driftlock", "cluster", "remove", node, check=attempt == 0)
         self._discard(leaving)
         settle(self.running)
 
