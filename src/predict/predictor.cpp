@@ -54,6 +54,11 @@ void add_path(ClientSample& sample, const PathLatency& path) {
   sample.probe_latency = rough_log2(static_cast<Nanoseconds>(path.p99_ns));
 }
 
+bool fails_from_start(const RunWatch& run) {
+  const std::optional<Warning>& warning = run.warning();
+  return warning && warning->fails_from_start;
+}
+
 }  // namespace
 
 Predictor::Predictor(std::vector<const ProfileTable*> tables, const PredictorOptions& options)
@@ -78,8 +83,13 @@ void Predictor::collect() {
 
 void Predictor::note_step_down(std::uint64_t session_id) {
   const auto past = pasts_.find(session_id);
-  if (past != pasts_.end() && past->second.run)
-    past->second.run->note_step_down(now_tai_ns_, experience_);
+  if (past == pasts_.end() || !past->second.run) return;
+  RunWatch& run = *past->second.run;
+  const bool was_asked = run.was_asked_to_step_down();
+  run.note_step_down(now_tai_ns_, experience_);
+  if (was_asked || !run.was_asked_to_step_down()) return;
+  ++step_downs_;
+  if (fails_from_start(run)) tried_.note_step_down(run.signs().lock, now_tai_ns_);
 }
 
 const PredictorSummary& Predictor::step(Nanoseconds now_tai_ns, std::span<const PathLatency> paths,
@@ -144,6 +154,7 @@ ClientSample Predictor::sample_of(const ClientProfile& profile, Nanoseconds now_
 
 const PredictorSummary& Predictor::judge(std::span<const ClientSample> samples) {
   summary_ = PredictorSummary{.steps = summary_.steps + 1};
+  summary_.step_downs = step_downs_;
   summary_.is_ready = {true, models_.is_ready(), models_.is_ready()};
   scores_.clear();
   baselines_.begin_step();
@@ -212,6 +223,9 @@ void Predictor::follow_run(const ClientSample& sample, Past& past) {
   }
   if (!past.run) past.run = std::make_unique<RunWatch>(signs);
   past.run->add(signs, past.trends, options_.features, experience_);
+  if (signs.lock == 0 || signs.holds != 0 || past.tried_until_ns) return;
+  constexpr Nanoseconds kTriedNs = 3600 * kSecond;  // by then its limit may have been raised
+  past.tried_until_ns = tried_.claim(signs.lock, past.first_ns) ? sample.at_ns + kTriedNs : 0;
 }
 
 void Predictor::end_runs() {
@@ -234,9 +248,12 @@ void Predictor::rule_out_successors() {
     if (run != nullptr && run->signs().holds != 0) holders[run->signs().lock] = run;
   }
   for (ClientScore& score : scores_) {
-    const RunWatch* run = pasts_[score.session_id].run.get();
-    const auto holder = run != nullptr ? holders.find(run->signs().lock) : holders.end();
-    score.is_no_successor = holder != holders.end() && run->shares_trouble_of(*holder->second);
+    const Past& past = pasts_[score.session_id];
+    const auto holder = past.run ? holders.find(past.run->signs().lock) : holders.end();
+    if (holder == holders.end() || past.run->signs().holds != 0) continue;
+    const bool was_tried = now_tai_ns_ < past.tried_until_ns.value_or(0);
+    score.is_no_successor = past.run->shares_trouble_of(*holder->second) ||
+                            (was_tried && fails_from_start(*holder->second));
   }
 }
 

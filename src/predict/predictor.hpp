@@ -17,6 +17,7 @@
 #include "src/predict/peer_models.hpp"
 #include "src/predict/profile.hpp"
 #include "src/predict/score.hpp"
+#include "src/predict/tried_candidates.hpp"
 
 namespace driftlock {
 
@@ -58,6 +59,7 @@ struct PredictorSummary {
   ByDetector<std::uint64_t> alarms{};  // sessions that each detector alone would call suspect
   ByDetector<bool> is_ready{true};
   std::uint64_t backed_off = 0;
+  std::uint64_t step_downs = 0;  // runs that were asked to, since the start
   std::uint64_t runs_remembered = 0;
   ForecastTally forecasts{};
 };
@@ -103,8 +105,9 @@ class Predictor {
     std::uint64_t step = 0;
     Nanoseconds first_ns = 0;
     Nanoseconds differs_ns = 0;  // since when a model finds it unlike its peers; 0: none does
-    bool suspect = false;        // by the detector that decides
-    bool has_failed = false;     // reports that were on their way are ignored
+    std::optional<Nanoseconds> tried_until_ns;  // see TriedCandidates; none until it has waited
+    bool suspect = false;                       // by the detector that decides
+    bool has_failed = false;                    // reports that were on their way are ignored
   };
 
   [[nodiscard]] ClientSample sample_of(const ClientProfile& profile, Nanoseconds now_tai_ns);
@@ -127,6 +130,8 @@ class Predictor {
   std::unordered_map<std::uint64_t, RunSigns> reports_;  // since the last step, by session
   std::unordered_set<std::uint64_t> failed_lives_;       // since the last step
   Experience experience_;
+  TriedCandidates tried_;
+  std::uint64_t step_downs_ = 0;
   PeerBaselines baselines_;
   PeerModels models_;
   std::uint64_t arrivals_ = 0;

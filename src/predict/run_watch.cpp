@@ -233,10 +233,10 @@ std::optional<Warning> RunWatch::judge_refusals(std::size_t resource, const RunM
   warning.is_suspect = true;
   const RunRecord record = for_any_resource(record_of(warning), last_.program, lock_);
   const Precedents precedents = memory.precedents(record);
-  warning.fails_from_start = followed.had_room_s < kFromStartSeconds && !was_asked_ &&
-                             (precedents.stepped_down || precedents.exhausted != 0);
-  warning.backs_off = warning.fails_from_start;
-  warning.is_failing = !warning.backs_off;
+  warning.fails_from_start = followed.had_room_s < kFromStartSeconds;
+  // A run that failed before it needs some seconds to wait again, and to be known as no successor.
+  const bool is_repeated = precedents.stepped_down || precedents.exhausted != 0;
+  warning.is_failing = !is_repeated || was_asked_ || age_s() >= kFromStartSeconds;
   return warning;
 }
 

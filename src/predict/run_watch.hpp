@@ -36,7 +36,7 @@ struct Warning {
   bool is_suspect = false;
   bool is_failing = false;
   bool backs_off = false;         // an earlier run stepped down for the same reason
-  bool fails_from_start = false;  // although it replaced a run that failed, so no restart helps
+  bool fails_from_start = false;  // it has run out at once, so a restart in its place will not help
 };
 
 class RunWatch {
@@ -50,6 +50,7 @@ class RunWatch {
   [[nodiscard]] std::uint64_t id() const { return last_.client_life ^ last_.usage.kernel.process; }
   // Whether it has held one lock for a while, and still does.
   [[nodiscard]] bool is_leader() const { return age_s() - unheld_s_ >= kLeaderSeconds; }
+  [[nodiscard]] bool was_asked_to_step_down() const { return was_asked_; }
   // The gravest warning by the last report.
   [[nodiscard]] const std::optional<Warning>& warning() const { return warning_; }
 

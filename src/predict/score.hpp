@@ -37,7 +37,7 @@ struct ClientScore {
   Conduct conduct{};
   ByDetector<std::optional<float>> opinions{};  // each one's `score`; none while it learns
   bool is_failing = false;                      // by its host's signs
-  bool is_no_successor = false;  // it waits behind a failing holder, and shares the holder's limit
+  bool is_no_successor = false;  // it waits behind a failing holder, and would fail as well
   HostSigns host{};
   std::optional<Warning> warning{};
   std::optional<Difference> difference{};  // if a model finds it unlike its peers

@@ -93,6 +93,21 @@ tests:
               summary: A failing holder at a stays, because no waiter is healthier
               description: "`driftlock clients` names the holder, its lock and the resource that it lacks."
 
+  - name: each new leader fails after a while
+    interval: 1m
+    input_series:
+      - series: 'driftlock_step_downs_total{instance="a"}'
+        values: '0x20 1x20 2+1x10'
+    alert_rule_test:
+      - {eval_time: 30m, alertname: DriftlockHoldersKeepFailing, exp_alerts: []}
+      - eval_time: 50m
+        alertname: DriftlockHoldersKeepFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: One holder after another steps down at a
+              description: "`driftlock history LOCK` names the cause of each step-down."
+
   - name: queues grow
     interval: 15s
     input_series:

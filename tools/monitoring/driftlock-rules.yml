@@ -222,6 +222,12 @@ groups:
         annotations:
           summary: "A failing holder at {{ $labels.instance }} stays, because no waiter is healthier"
           description: "`driftlock clients` names the holder, its lock and the resource that it lacks."
+      - alert: DriftlockHoldersKeepFailing
+        expr: increase(driftlock_step_downs_total[15m]) >= 5
+        labels: {severity: warning}
+        annotations:
+          summary: "One holder after another steps down at {{ $labels.instance }}"
+          description: "`driftlock history LOCK` names the cause of each step-down."
       - alert: DriftlockHolderHangs
         expr: max by (job, client, program, lock) (driftlock_client_finding_waiters{cause="long_wait"}) > 0
         for: 5m

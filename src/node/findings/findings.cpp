@@ -19,8 +19,7 @@ std::string pasteable_name(const ShortText& lock) {
 constexpr const char* kBacksOff = "the node backs off: an earlier run has stepped down already";
 
 bool lacks_successor(const ClientScore& score, const SessionFacts& facts) {
-  if (facts.waiters == 0 || !score.warning) return false;
-  return score.warning->fails_from_start || (score.is_failing && !facts.has_healthy_waiter);
+  return facts.waiters != 0 && score.is_failing && !facts.has_healthy_waiter;
 }
 
 std::string what_was_done(const ClientScore& score, const SessionFacts& facts,

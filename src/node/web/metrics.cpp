@@ -381,6 +381,8 @@ void write_forecasts(MetricWriter& out, const PredictorSummary& summary) {
               summary.forecasts.expected());
   out.gauge("driftlock_runs_remembered", "Records of earlier runs, one for each resource.",
             summary.runs_remembered);
+  out.counter("driftlock_step_downs_total", "Runs that were asked to step down.",
+              summary.step_downs);
   out.gauge("driftlock_sessions_backed_off",
             "Sessions that are left alone because an earlier run stepped down for the same reason.",
             summary.backed_off);

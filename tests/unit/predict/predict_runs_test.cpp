@@ -1,6 +1,7 @@
 // What the predictor says of one run after another under a lock, and what it remembers of them.
 #include <gtest/gtest.h>
 
+#include <climits>
 #include <cmath>
 #include <functional>
 
@@ -147,13 +148,6 @@ Course is_refused_from(int second) {
 TEST_F(Runs, AFailureThatHasArrivedStopsEveryRun) {
   ASSERT_GT(lead(300, fills(1.1, 220)).stepped_down, 0);
   for (int run = 0; run < 3; ++run) EXPECT_EQ(lead(100, is_refused_from(40)).stepped_down, 40);
-}
-
-TEST_F(Runs, IfFreshRunsFailAtOnceTheLeaderStaysAndAlerts) {
-  EXPECT_GT(lead(100, is_refused_from(4)).stepped_down, 0);
-  const Story next = lead(100, is_refused_from(4));
-  EXPECT_EQ(next.stepped_down, 0);
-  EXPECT_GT(next.alerted, 0);
 }
 
 TEST_F(Runs, ALeaderThatJumpsToItsLastDescriptorStepsDownUnlessItRecovers) {
@@ -416,6 +410,69 @@ TEST(Successors, AWaiterOnTheSameFullDiskIsNone) {
     EXPECT_EQ(predictor.scores()[i].is_failing, i == 0);
     EXPECT_EQ(predictor.scores()[i].is_no_successor, i == 1);
   }
+}
+
+// Candidates under `lead`. Each waits again in a new session after its step-down.
+class Election {
+ public:
+  void add(char name, bool is_sick) { queue_.push_back({name, is_sick, ++sessions_}); }
+
+  // Returns the leaders, in their order.
+  std::string pass(int seconds) {
+    std::string leaders(1, queue_.front().name);
+    for (int second = 0; second < seconds; ++second) {
+      now_ns_ += kSecond;
+      std::vector<ClientSample> samples;
+      for (Candidate& each : queue_) samples.push_back(sample_of(each, samples.empty()));
+      predictor_.judge(samples);
+      std::size_t next = 1;
+      while (next < queue_.size() && predictor_.scores()[next].is_no_successor) ++next;
+      if (!predictor_.scores().front().is_failing || next == queue_.size()) continue;
+      const Candidate former = std::exchange(queue_.front(), queue_[next]);
+      predictor_.note_step_down(former.session << 32U);
+      queue_.erase(queue_.begin() + static_cast<std::ptrdiff_t>(next));
+      queue_.front().age_s = 0;
+      add(former.name, former.is_sick);
+      leaders += queue_.front().name;
+    }
+    return leaders;
+  }
+
+ private:
+  struct Candidate {
+    char name = 0;
+    bool is_sick = false;
+    std::uint64_t session = 0;
+    int age_s = 0;
+  };
+
+  ClientSample sample_of(Candidate& candidate, bool leads) const {
+    ClientSample sample;
+    sample.session_id = sample.run.client_life = candidate.session << 32U;
+    sample.at_ns = now_ns_;
+    sample.host.state = HostSigns::kRuns;
+    if (++candidate.age_s < 3 && !leads) return sample;  // its agent has not reported yet
+    sample.run.lock = 1;
+    sample.run.holds = leads ? 1 : 0;
+    sample.run.usage.kernel.process = leads ? 2 : 1;
+    sample.run.usage.kernel.set_age(candidate.age_s);
+    if (leads) is_refused_from(candidate.is_sick ? 3 : INT_MAX)(candidate.age_s, sample);
+    return sample;
+  }
+
+  Predictor predictor_{{}, {}};
+  std::vector<Candidate> queue_;  // the leader first
+  std::uint64_t sessions_ = 0;
+  Nanoseconds now_ns_ = 0;
+};
+
+TEST(Successors, IfRunsFailAtOnceEachCandidateIsTriedOnce) {
+  Election election;
+  for (const char name : {'a', 'b', 'c'}) election.add(name, true);
+  EXPECT_EQ(election.pass(600), "abc");
+  election.add('d', true);
+  election.add('e', false);
+  EXPECT_EQ(election.pass(600), "cde");
 }
 
 TEST(RunMemory, RecordsMergeAlikeInAnyOrderAndStayBounded) {
