@@ -163,6 +163,9 @@ class LockView {
     return limit_.was_seen_passed() || is_overlong_.load(std::memory_order_relaxed);
   }
 
+  void mark_failed() { has_failed_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] bool has_failed() const { return has_failed_.load(std::memory_order_relaxed); }
+
   // True at the first request. caller: the session's thread.
   [[nodiscard]] bool ask_to_step_down(std::string_view cause = {}) {
     if (should_step_down()) return false;
@@ -196,6 +199,7 @@ class LockView {
     should_step_down_.store(false, std::memory_order_relaxed);
     is_taken_back_.store(false, std::memory_order_relaxed);
     is_overlong_.store(false, std::memory_order_relaxed);
+    has_failed_.store(false, std::memory_order_relaxed);
     lost_.store(false, std::memory_order_relaxed);
   }
   // Set once, under the client's mutex.
@@ -222,6 +226,7 @@ class LockView {
   std::atomic<bool> should_step_down_{false};
   std::atomic<bool> is_taken_back_{false};
   std::atomic<bool> is_overlong_{false};
+  std::atomic<bool> has_failed_{false};
   FinalDeadline early_end_;
   FinalDeadline limit_;
   Nanoseconds hold_max_ns_ = kNever;

@@ -266,7 +266,7 @@ def case_step_down(service):
         until(f"{name} is asked", lambda its=holder: state(its).asked)
         assert state(holder).held and client.query(name).waiters
     assert not state(unwanted).asked
-    leader.wait_for("stands for it again")
+    leader.wait_for("waits for the lock again")
     hold = service.ask(1, "history", "lead")["holds"][0]
     assert hold.get("reason") == "stepped_down" and f"process {waiters['lead'].pid}" in hold["successor"], hold
     logged = service.nodes[1].wait_for("a holder has stepped down.* key=lead .*")[0]
@@ -294,6 +294,22 @@ def case_no_healthy_successor(service):
     assert "stepping down" not in leader.output
     command(service, "lock", "job").wait_for("locked")
     until("the gauge falls", lambda: count(service, "driftlock_holders_without_successor") == 0)
+
+
+def case_a_killed_leader_is_explained(service):
+    service.start(**LONG_TERM)
+    point_at(service)
+    leader = command(service, "lead", "job", "--", "sh", "-c", "echo leads $$; exec sleep 600")
+    job = int(leader.wait_for(r"leads (\d+)")[1])
+    successor = command(service, "lead", "job", "--", "sh", "-c", "echo leads; exec sleep 600")
+    until("it waits", lambda: service.client().query("job").waiters)
+    os.kill(job, signal.SIGKILL)
+    leader.wait_for("the command was killed by signal 9")
+    successor.wait_for("leads")
+    service.nodes[1].wait_for(f"a holder has failed.* key=job .*process {successor.pid}")
+    assert service.command(1, "take-back", "job")[0] == 0
+    until("the history has both reasons", lambda: {"failed", "taken_back"} <= {
+        each.get("reason") for each in service.ask(1, "history", "job")["holds"]})
 
 
 def case_frozen(service):

@@ -108,7 +108,7 @@ def case_stopped_command(service):
     leader = lead(service, "job", "sh", "-c", "sh -c 'echo pid $$; exec sleep 600'; true")
     os.kill(int(leader.wait_for(r"pid (\d+)")[1]), signal.SIGSTOP)
     lead(service, "job", "sh", "-c", "echo leads; exec sleep 600").wait_for("leads", 60)
-    leader.wait_for("stands for it again")
+    leader.wait_for("waits for the lock again")
 
 
 def case_memory_of_runs_survives_a_failover(service):

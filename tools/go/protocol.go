@@ -161,6 +161,7 @@ const (
 	flagOverlong      = 1 << 0
 	flagUsedInAdvance = 1 << 1
 	flagHeldNoMore    = 1 << 2
+	flagFailed        = 1 << 3
 	flagKnowsLanes    = 1 << 5
 	flagGrantAgain    = 1 << 6
 )

@@ -18,8 +18,9 @@ void fill_release(std::uint64_t token, const HeldLocks& held, wire::ReleaseReque
     record.flags = wire::kUsedInAdvance;
     record.used_after_us = lock->used_after_us;
   }
-  if (lock != nullptr && lock->view != nullptr && lock->view->is_overlong())
-    record.flags |= wire::kOverlong;
+  if (lock == nullptr || lock->view == nullptr) return;
+  if (lock->view->is_overlong()) record.flags |= wire::kOverlong;
+  if (lock->view->has_failed()) record.flags |= wire::kFailed;
 }
 
 void fill_page(const Operation& operation, wire::Request& record) {

@@ -93,6 +93,13 @@ bool is_failure(int status) {
   return code != 0 && !ends_program(code - kExitSignal);
 }
 
+std::string describe_failure(int status) {
+  if (!WIFSIGNALED(status))
+    return "the command has failed with status " + std::to_string(WEXITSTATUS(status));
+  return "the command was killed by signal " + std::to_string(WTERMSIG(status)) +
+         (WTERMSIG(status) == SIGKILL ? ", perhaps for lack of memory" : "");
+}
+
 // Scripts take kExitRunRefused for "another has the lock", so no other refusal may give it.
 int run_code(const Taken& taken) {
   if (taken.is_held_by_another) return kExitRunRefused;
@@ -159,8 +166,9 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   const int status = supervisor.watch(child, signals, *front.extensions);
   client.end_work(work);
   const job::JobOutcome& outcome = supervisor.outcome();
-  if (is_failure(status) && !outcome.stepped_down && outcome.lost != job::Cause::kTakenBack)
-    agent.report_failure();
+  const bool has_failed =
+      is_failure(status) && !outcome.stepped_down && outcome.lost != job::Cause::kTakenBack;
+  if (has_failed) agent.report_failure();
   const bool is_lost =
       lock.standing() == client::Standing::kLost || outcome.lost != job::Cause::kNone;
   if (is_lost || outcome.was_orphaned)
@@ -171,6 +179,11 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
     return report.fail(
         kExitRunLost, "lost",
         describe_loss(outcome.lost, printable(settings.key)) + "; the command was stopped");
+  }
+  // An error of a plain job is an ordinary result.
+  if (has_failed && outcome.interrupted_by == 0 && (settings.lead || WIFSIGNALED(status))) {
+    lock.view()->mark_failed();
+    if (settings.lead) report.note("no longer leads: " + describe_failure(status));
   }
   const std::string cause = outcome.stepped_down ? cause_of_step_down(lock) : "";
   const Result<wire::Status> answer = client.unlock(lock);
@@ -347,7 +360,7 @@ int run_command(const HoldSettings& settings, const Report& report) {
   for (bool persists = settings.wait_ns == kNever;; persists = true) {
     const Round round = run_once(settings, persists, signals, report);
     if (!settings.lead || !round.again) return round.code;
-    report.note(round.code == kExitRunLost ? "no longer leads; stands for it again"
+    report.note(round.code == kExitRunLost ? "no longer leads; waits for the lock again"
                                            : "trying again");
     const auto signal =
         round.code == kExitRunLost ? signals.wait(0) : pause_between_attempts(settings, signals);

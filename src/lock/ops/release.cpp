@@ -50,9 +50,15 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
     slot.status = under_another_token ? Status::kStaleToken : Status::kNotHeld;
     return;
   }
-  if (take_backs_.any() && take_backs_.is_revoked(request.token)) [[unlikely]] {
-    slot.status = Status::kNotHeld;
-    return;
+  HoldStep how = HoldStep::kReleased;
+  if ((request.flags & (wire::kOverlong | wire::kFailed)) != 0) [[unlikely]]
+    how = (request.flags & wire::kOverlong) != 0 ? HoldStep::kOverlong : HoldStep::kFailed;
+  if (take_backs_.any() && take_backs_.has(request.token)) [[unlikely]] {
+    if (take_backs_.is_revoked(request.token)) {
+      slot.status = Status::kNotHeld;
+      return;
+    }
+    how = HoldStep::kTakenBack;
   }
   const bool was_early = ledger_.locks.claim(claim).granted_early();
   if (was_early) {
@@ -72,9 +78,7 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   if (holder.depth > 1) {
     --holder.depth;
   } else {
-    const bool is_overlong = (request.flags & wire::kOverlong) != 0;
-    claims_.holds.give_back(claim, now, key_hash, was_early,
-                            is_overlong ? HoldStep::kOverlong : HoldStep::kReleased);
+    claims_.holds.give_back(claim, now, key_hash, was_early, how);
   }
 }
 

@@ -37,6 +37,8 @@ enum class HoldStep : std::uint8_t {
   kWithdrawn = 12,    // expired because its key was no longer accepted
   kNotServed = 13,    // expired at a node that could not renew leases
   kNotResumed = 14,   // expired, and was suspended until now
+  kFailed = 15,       // released because its work had failed
+  kTakenBack = 16,    // released at an operator's request
   // No ends, and only in the trail.
   kAfterSuspension = 254,  // its reader counts a suspension, and records kResumed
   kAskedToStepDown = 255,  // its reader turns the next release into kSteppedDown

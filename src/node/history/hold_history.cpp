@@ -22,8 +22,9 @@ constexpr double kBatchesPerSecond = 4.0;
 constexpr double kBatchesAtOnce = 200.0;
 constexpr std::chrono::seconds kFilesAwaited{1};
 
-void log_step_down(const HoldRecord& hold) {
-  log_line(LogLevel::kInfo, "a holder has stepped down",
+void log_failure(const HoldRecord& hold) {
+  log_line(LogLevel::kInfo,
+           hold.step == HoldStep::kFailed ? "a holder has failed" : "a holder has stepped down",
            {{"namespace", std::to_string(hold.namespace_id)},
             {"key", hold.key},
             {"who", ClientDescription::of(hold.owner->description).for_people()},
@@ -134,7 +135,7 @@ void HoldHistory::read_trails() {
       }
       own_.note(hold);
       if (setup_.log) setup_.log(hold);
-      if (hold.step == HoldStep::kSteppedDown) log_step_down(hold);
+      if (hold.step == HoldStep::kSteppedDown || hold.step == HoldStep::kFailed) log_failure(hold);
     }
     if (!reader.take_loss()) continue;
     const ClockReading now = setup_.now();

@@ -89,8 +89,9 @@ HoldRecord read_hold(const json& object) {
     throw std::invalid_argument("no key");
   hold.mode = value_for<wire::Mode>(kHoldModes, object.at("mode"));
   hold.step = value_for<HoldStep>(kHoldSteps, object.at("state"));
-  for (const HoldStep step : {HoldStep::kSteppedDown, HoldStep::kOverlong, HoldStep::kWithdrawn,
-                              HoldStep::kNotServed, HoldStep::kNotResumed}) {
+  for (const HoldStep step :
+       {HoldStep::kSteppedDown, HoldStep::kOverlong, HoldStep::kWithdrawn, HoldStep::kNotServed,
+        HoldStep::kNotResumed, HoldStep::kFailed, HoldStep::kTakenBack}) {
     if (object.value("reason", "") == reason_of(step)) hold.step = step;
   }
   hold.token = id_in(object.at("token"));

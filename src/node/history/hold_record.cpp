@@ -83,17 +83,14 @@ bool HoldRecord::has_travelled() const {
 }
 
 std::string_view HoldRecord::cause() const {
-  return step == HoldStep::kSteppedDown ? ClientDescription::value_in(owner->description, "cause")
-                                        : "";
+  return is_explained(step) ? ClientDescription::value_in(owner->description, "cause") : "";
 }
 
 std::string_view HoldRecord::successor() const {
-  return step == HoldStep::kSteppedDown
-             ? ClientDescription::value_in(owner->description, "successor")
-             : "";
+  return is_explained(step) ? ClientDescription::value_in(owner->description, "successor") : "";
 }
 
-void HoldRecord::explain_step_down(const std::string& cause, const std::string& successor) {
+void HoldRecord::explain_end(const std::string& cause, const std::string& successor) {
   owner = std::make_shared<HoldOwner>(*owner);
   owner->description += "\ncause=" + cause + "\nsuccessor=" + successor;
 }
@@ -139,9 +136,9 @@ Nanoseconds instant_of(const Interval& time) {
 }
 
 const char* to_string(HoldStep step) {
-  constexpr std::array kNames{"held",     "held",     "held",    "unknown", "moved",
-                              "released", "died",     "expired", "forced",  "upgraded",
-                              "released", "released", "expired", "expired", "expired"};
+  constexpr std::array kNames{"held",    "held",    "held",    "unknown",  "moved",    "released",
+                              "died",    "expired", "forced",  "upgraded", "released", "released",
+                              "expired", "expired", "expired", "released", "released"};
   const auto index = static_cast<std::size_t>(step);
   return index < kNames.size() ? kNames[index] : "unknown";
 }
@@ -158,6 +155,10 @@ std::string_view reason_of(HoldStep step) {
       return "node_stopped_serving";
     case HoldStep::kNotResumed:
       return "not_resumed";
+    case HoldStep::kFailed:
+      return "failed";
+    case HoldStep::kTakenBack:
+      return "taken_back";
     default:
       return "";
   }

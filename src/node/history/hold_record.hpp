@@ -20,6 +20,12 @@ struct HoldOwner {
 };
 
 // One hold at one node, or a run of very short holds by one session.
+// Whether the record of such an end names the successor, and the cause if the node knows one.
+[[nodiscard]] constexpr bool is_explained(HoldStep step) {
+  return step == HoldStep::kSteppedDown || step == HoldStep::kFailed ||
+         step == HoldStep::kTakenBack;
+}
+
 struct HoldRecord {
   std::uint16_t namespace_id = 0;
   std::string key;
@@ -40,7 +46,7 @@ struct HoldRecord {
   // owner's description, which earlier releases pass on and do not show.
   [[nodiscard]] std::string_view cause() const;
   [[nodiscard]] std::string_view successor() const;
-  void explain_step_down(const std::string& cause, const std::string& successor);
+  void explain_end(const std::string& cause, const std::string& successor);
   // Takes over what another record of the same hold knows about its beginning.
   void inherit(const HoldRecord& other);
   // Whether the hold came from another node or incarnation, or went to one.

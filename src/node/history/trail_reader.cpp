@@ -41,7 +41,8 @@ std::span<const HoldEvent> TrailReader::read() {
   }
   events_.clear();
   lcore_.engine->trail().take(events_);
-  if (!asked_to_step_down_.empty() && !events_.empty()) {
+  if ((!asked_to_step_down_.empty() && !events_.empty()) ||
+      std::ranges::any_of(events_, is_explained, &HoldEvent::step)) {
     // The grant to a successor follows a release within the lcore's turn.
     EachIndex end_of_turn(0, {});
     lcore_.shard->ask(end_of_turn);
@@ -65,8 +66,12 @@ std::span<const HoldEvent> TrailReader::read() {
 
 HoldRecord TrailReader::record(const HoldEvent& event) const {
   HoldRecord hold = record_of(event, owners_.at(event.session_id).owner);
-  if (hold.step == HoldStep::kSteppedDown)
-    hold.explain_step_down(lcore_.step_down_causes.of(event.session_id), successor_of(event));
+  if (!is_explained(hold.step)) return hold;
+  const bool has_cause =
+      hold.step == HoldStep::kSteppedDown ||
+      (hold.step == HoldStep::kFailed && lcore_.step_down_causes.is_current(event.session_id));
+  hold.explain_end(has_cause ? lcore_.step_down_causes.of(event.session_id) : "",
+                   successor_of(event));
   return hold;
 }
 

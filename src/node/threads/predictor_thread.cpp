@@ -11,10 +11,11 @@
 namespace driftlock {
 namespace {
 
-StepDownCauses::BySession failures_in(std::span<const ClientScore> scores) {
+StepDownCauses::BySession warnings_in(std::span<const ClientScore> scores, bool of_failing) {
   StepDownCauses::BySession causes;
   for (const ClientScore& each : scores) {
-    if (each.is_failing && each.warning) causes[each.session_id] = failure_words(each);
+    if (each.is_failing == of_failing && each.warning)
+      causes[each.session_id] = failure_words(each);
   }
   return causes;
 }
@@ -190,8 +191,10 @@ void PredictorThread::score() {
     if (recorder_) recorder_->write(predictor_->samples());
     found.worst = worst_of(predictor_->scores());
     for (std::size_t i = 0; i < policies_.size(); ++i) {
-      lcores_[i]->step_down_causes.tell(*lcores_[i]->shard, failures_in(predictor_->scores_of(i)));
-      policies_[i].take_failing(predictor_->scores_of(i));
+      const std::span<const ClientScore> scores = predictor_->scores_of(i);
+      lcores_[i]->step_down_causes.tell(*lcores_[i]->shard, warnings_in(scores, true),
+                                        warnings_in(scores, false));
+      policies_[i].take_failing(scores);
     }
     // With half of all clients suspect, the node is: nobody is asked for it.
     for (std::size_t i = 0; !found.predictor.self_suspect && i < policies_.size(); ++i) {

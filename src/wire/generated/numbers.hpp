@@ -290,6 +290,8 @@ inline constexpr std::uint8_t kUsedInAdvance = 1U << 1;
 // the client holds nothing of the lock any more. Only this flag ends a hold that was handed over
 // and not reclaimed
 inline constexpr std::uint8_t kHeldNoMore = 1U << 2;
+// the work under the lock was killed, or has ended with an error. Only the history uses this
+inline constexpr std::uint8_t kFailed = 1U << 3;
 // with `grant_again`: the client does not take an early grant from a lane for one of a former owner
 inline constexpr std::uint8_t kKnowsLanes = 1U << 5;
 // the client accepts an early grant of this lock in the answer
