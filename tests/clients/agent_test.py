@@ -310,6 +310,7 @@ def case_a_killed_leader_is_explained(service):
     assert service.command(1, "take-back", "job")[0] == 0
     until("the history has both reasons", lambda: {"failed", "taken_back"} <= {
         each.get("reason") for each in service.ask(1, "history", "job")["holds"]})
+    assert service.nodes[1].stop() == 0
 
 
 def case_frozen(service):

@@ -129,6 +129,20 @@ std::string describe_loss(job::Cause cause, const std::string& key) {
                                          : "the lease of " + key + " was lost";
 }
 
+// The history and the user learn why the hold ends. An error of a plain job is an ordinary result.
+void release_after_job(Client& client, Lock& lock, const HoldSettings& settings,
+                       const job::JobOutcome& outcome, int status, const Report& report) {
+  const bool was_stopped = outcome.stepped_down || outcome.interrupted_by != 0;
+  if (is_failure(status) && !was_stopped && (settings.lead || WIFSIGNALED(status))) {
+    lock.view()->mark_failed();
+    if (settings.lead) report.note("no longer leads: " + describe_failure(status));
+  }
+  const std::string cause = outcome.stepped_down ? cause_of_step_down(lock) : "";
+  const Result<wire::Status> answer = client.unlock(lock);
+  if (!answer.ok()) report.note(answer.error().message);
+  if (answer.ok() && outcome.stepped_down) report_step_down(client, settings, cause, report);
+}
+
 int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettings& settings,
                   const job::Terms& terms, const Front& front, Signals& signals,
                   const Report& report) {
@@ -166,9 +180,8 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   const int status = supervisor.watch(child, signals, *front.extensions);
   client.end_work(work);
   const job::JobOutcome& outcome = supervisor.outcome();
-  const bool has_failed =
-      is_failure(status) && !outcome.stepped_down && outcome.lost != job::Cause::kTakenBack;
-  if (has_failed) agent.report_failure();
+  if (is_failure(status) && !outcome.stepped_down && outcome.lost != job::Cause::kTakenBack)
+    agent.report_failure();
   const bool is_lost =
       lock.standing() == client::Standing::kLost || outcome.lost != job::Cause::kNone;
   if (is_lost || outcome.was_orphaned)
@@ -180,15 +193,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
         kExitRunLost, "lost",
         describe_loss(outcome.lost, printable(settings.key)) + "; the command was stopped");
   }
-  // An error of a plain job is an ordinary result.
-  if (has_failed && outcome.interrupted_by == 0 && (settings.lead || WIFSIGNALED(status))) {
-    lock.view()->mark_failed();
-    if (settings.lead) report.note("no longer leads: " + describe_failure(status));
-  }
-  const std::string cause = outcome.stepped_down ? cause_of_step_down(lock) : "";
-  const Result<wire::Status> answer = client.unlock(lock);
-  if (!answer.ok()) report.note(answer.error().message);
-  if (answer.ok() && outcome.stepped_down) report_step_down(client, settings, cause, report);
+  release_after_job(client, lock, settings, outcome, status, report);
   if (settings.lead && outcome.stepped_down) {
     stand_again(front);
     return kExitRunLost;

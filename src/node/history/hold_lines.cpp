@@ -16,9 +16,10 @@ using nlohmann::json;
 // In the order of the enumerations.
 constexpr std::array<std::string_view, 5> kLineKinds{"begin", "hold", "gap", "mark", "end"};
 constexpr std::array<std::string_view, 3> kHoldModes{"exclusive", "shared", "semaphore"};
-constexpr std::array<std::string_view, 15> kHoldSteps{
-    "granted", "resumed",  "reissued", "unknown",  "moved",   "released", "died",   "expired",
-    "forced",  "upgraded", "released", "released", "expired", "expired",  "expired"};
+constexpr std::array<std::string_view, 10> kHoldSteps{// without those that have a reason
+                                                      "granted", "resumed",  "reissued", "unknown",
+                                                      "moved",   "released", "died",     "expired",
+                                                      "forced",  "upgraded"};
 constexpr std::array<std::string_view, 6> kGapCauses{
     "start", "silent", "overload", "short_holds_dropped", "holds_dropped", "not_written"};
 
@@ -60,7 +61,7 @@ void write_hold(const HoldRecord& hold, JsonText& object) {
   object.add("namespace", hold.namespace_id)
       .add("key", shown)
       .add("mode", word_for(kHoldModes, hold.mode))
-      .add("state", word_for(kHoldSteps, hold.step))
+      .add("state", is_end(hold.step) ? to_string(hold.step) : word_for(kHoldSteps, hold.step))
       .add("token", std::to_string(hold.token))
       .add_list("began", bounds_of(hold.began))
       .add("arrived_ns", hold.arrived_ns)

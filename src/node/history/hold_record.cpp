@@ -1,5 +1,6 @@
 #include "src/node/history/hold_record.hpp"
 
+#include <algorithm>
 #include <type_traits>
 
 #include "src/cluster/records/bytes.hpp"
@@ -46,6 +47,10 @@ struct ExcerptWriter {
   cluster::Writer bytes;
 
   void field(const std::string& text) { bytes.text(text); }
+  // Earlier releases know no later step. restore_reason() finds it in the owner's description.
+  void field(HoldStep step) {
+    bytes.put(static_cast<std::uint8_t>(step > HoldStep::kNotResumed ? HoldStep::kReleased : step));
+  }
   template <typename T>
   void field(const T& value) {
     bytes.put(static_cast<StoredAs<T>>(value));
@@ -76,6 +81,14 @@ struct ExcerptReader {
   }
 };
 
+void restore_reason(HoldRecord& hold) {
+  if (hold.step != HoldStep::kReleased) return;
+  const std::string_view reason = ClientDescription::value_in(hold.owner->description, "reason");
+  for (const HoldStep step : {HoldStep::kFailed, HoldStep::kTakenBack}) {
+    if (reason == reason_of(step)) hold.step = step;
+  }
+}
+
 }  // namespace
 
 bool HoldRecord::has_travelled() const {
@@ -92,7 +105,8 @@ std::string_view HoldRecord::successor() const {
 
 void HoldRecord::explain_end(const std::string& cause, const std::string& successor) {
   owner = std::make_shared<HoldOwner>(*owner);
-  owner->description += "\ncause=" + cause + "\nsuccessor=" + successor;
+  owner->description += "\ncause=" + cause + "\nsuccessor=" + successor + "\nreason=";
+  owner->description += reason_of(step);
 }
 
 void HoldRecord::inherit(const HoldRecord& other) {
@@ -182,6 +196,7 @@ std::vector<HoldExcerpt> decode_excerpts(std::string_view bytes) {
   if (reader.bytes.left() != 0)
     visit_suspensions(excerpts, [&](std::uint32_t& count) { reader.field(count); });
   if (!reader.bytes.complete()) excerpts.clear();
+  for (HoldExcerpt& excerpt : excerpts) std::ranges::for_each(excerpt.holds, restore_reason);
   return excerpts;
 }
 

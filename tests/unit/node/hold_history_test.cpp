@@ -1,3 +1,4 @@
+#include "src/node/history/hold_lines.hpp"
 #include "src/node/history/hold_story.hpp"
 #include "tests/unit/lock/engine_fixture.hpp"
 
@@ -162,6 +163,24 @@ TEST(HoldExcerpt, DamagedBytesAreRefused) {
   EXPECT_EQ(encode(decode_excerpts(bytes)), bytes);
   for (std::size_t size = 0; size < bytes.size(); ++size)
     EXPECT_TRUE(decode_excerpts(bytes.substr(0, size)).empty());
+}
+
+TEST(HoldRecord, EveryEndOutlastsAFileAndTheWayToAPeer) {
+  for (auto what = HoldStep::kUnknown;
+       std::string(to_string(what)) != "unknown" || what == HoldStep::kUnknown;
+       what = static_cast<HoldStep>(static_cast<int>(what) + 1)) {
+    HoldRecord hold = step("job", 1, what, 100);
+    if (is_explained(what)) hold.explain_end("a cause", "a successor");
+    const std::optional<HistoryLine> line =
+        read_line(write_line({.kind = HistoryLine::Kind::kHold, .hold = hold}, ""));
+    ASSERT_TRUE(line);
+    EXPECT_EQ(line->hold.step, what);
+    HoldExcerpt excerpt;
+    excerpt.holds = {line->hold};
+    const HoldRecord copy = decode_excerpts(encode({excerpt})).at(0).holds.at(0);
+    EXPECT_EQ(copy.step, what);
+    EXPECT_EQ(copy.cause(), is_explained(what) ? "a cause" : "");
+  }
 }
 
 TEST(HoldStory, AHoldOutlastsItsEndAtANodeThatWasCutOff) {

@@ -1,4 +1,4 @@
-"""Three replicas of a scheduler elect a leader, and the first leader has a fault. Counts what the users of its jobs see:
+"""Three replicas of a scheduler elect a leader, and the first leader has a fault. Counts what the jobs' users see:
 with prediction, without it, and with etcd's election. All trials run at the same time."""
 
 import itertools

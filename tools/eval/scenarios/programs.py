@@ -167,7 +167,8 @@ def run(stage: Stage, length_s: float, seed: int) -> str:
     return (f"{healthy_table(healthy)}\n\n{failing_table(failing)}\n\n"
             f"The node scored {came_true + forecasts['refuted']} forecasts, and {came_true} came true; by their "
             f"probabilities, {forecasts['expected']:.0f} should have. Of those failures, {forecasts['within']} came "
-            f"within the forecast's 80% interval, {forecasts['earlier']} before it, and {forecasts['later']} after it.\n"
+            f"within the forecast's 80% interval, {forecasts['earlier']} before it, and {forecasts['later']} "
+            "after it.\n"
             + "\n".join(f"Of {each['scored']} forecasts with a mean of {each['expected'] / each['scored']:.0%}, "
                         f"{each['came_true'] / each['scored']:.0%} came true."
                         for each in forecasts["quarters"] if each["scored"]))
