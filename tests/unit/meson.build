@@ -38,7 +38,8 @@ unit_modules = {
       [clock_workbench_dep, hw_dep, driftlock_clock_dep, eigen_dep, declare_dependency(sources: discipline_source)]],
     'predict': [
       ['predict_contention', 'predict_detector', 'predict_liveness', 'predict_profile', 'predict_renewal',
-       'predict_peers', 'predict_queue', 'predict_runs', 'predict_score', 'predict_speculator'],
+       'predict_peers', 'predict_queue', 'predict_runs', 'predict_score', 'predict_speculator',
+       'predict_successors'],
       [methods_dep, threads_dep]],
     'gossip': [
       ['clock_ensemble', 'fusion', 'gossip'],
