@@ -166,10 +166,13 @@ def case_run(service):
     delayed.send_signal(signal.SIGKILL)
     agent.wait_for(f"process {delayed.pid} ")
     for name in "both", "keeper":
-        front = command(service, "run", name, "--", "sh", "-c", "setsid sleep 100 >&- 2>&- & echo pids $PPID $!; wait")
+        # The child reports only once it has left the process group, so the kernel does not kill it.
+        script = "setsid sh -c 'echo pids $0 $$; exec sleep 100 >&- 2>&-' $PPID & wait"
+        front = command(service, "run", name, "--", "sh", "-c", script)
         keeper, left = map(int, front.wait_for(r"pids (\d+) (\d+)").groups())
         if name == "both":
             service.callback(kill_unless_gone, os.pidfd_open(left))
+            stray = pathlib.Path(f"/proc/{left}")
             front.send_signal(signal.SIGSTOP)
         os.kill(keeper, signal.SIGKILL)
         if name == "both":
@@ -180,7 +183,9 @@ def case_run(service):
                         before=["unshare", "--pid", "--kill-child", "--mount-proc"])
     container.wait_for("runs")
     kill_and_take({"container": container}, client)
-    assert [client.query(name).holders for name in ("both", "delayed", "detached")] == [1, 1, 1]
+    assert [client.query(name).holders for name in ("delayed", "detached")] == [1, 1]
+    # The keeper's death wakes the front, which may end the whole command before its own death.
+    assert client.query("both").holders == 1 or not stray.exists()
 
 
 def case_a_killed_container_leaves_nothing(service):

@@ -315,7 +315,7 @@ def starts_nothing_that_it_cannot_stop(bench):
 def leads_again(bench):
     """`lead` stands again where the lease was lost, and ends with its command."""
     state = os.path.join(bench.folder, "lead")
-    script = f"echo leads; test -e {state} && exit 3; touch {state}; exec sleep 300"
+    script = f"test -e {state} && exit 3; touch {state}; echo leads; exec sleep 300"
     with bench.client("lead", "boss", "--term", "1s", "--", "sh", "-c", script) as leader:
         leader.wait_for("leads")
         bench.call("force-release", "boss")
