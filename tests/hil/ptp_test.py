@@ -99,7 +99,8 @@ def report(node: Guest) -> None:
     offset = json.loads(said)["clocks"][0]
     assert offset["read"]["name"] == "offset" and offset["max_abs_te_ns"] > STEP_S * 1e9 / 2, said
     # The node's bound covers the step unless ptp4l stated it first (see step()). The verdict names it in both cases.
-    assert offset["error_ns"] > STEP_S * 1e9 / 2 or re.search(r"off by up to (199|20\d) ms", offset["reasons"][1]), said
+    reasons = " ".join(offset["reasons"])
+    assert offset["error_ns"] > STEP_S * 1e9 / 2 or re.search(r"off by up to (199|20\d) ms", reasons), said
     page = node.fetch("/tmp/report.html")
     assert "Path delay" in page and "node: HOLDOVER" in page, page
     replayed = json.loads(node.run(f"{command} replay /tmp/clock.rec --json 2>/dev/null"))
