@@ -43,6 +43,7 @@ struct CoordinatorRequest {
   // begins after its entry in `read_after`, if it has one.
   std::uint32_t page_keys = 0;
   std::map<std::string, std::string> read_after{};
+  bool is_urgent = false;  // small, and slots may stand still until it is answered
 
   [[nodiscard]] std::string first_key_of(const std::string& name) const {
     const auto last = read_after.find(name);

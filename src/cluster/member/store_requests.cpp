@@ -32,6 +32,7 @@ void StoreRequests::clear() {
 CoordinatorRequest& StoreRequests::ask(Purpose purpose, const ClockReading& now) {
   CoordinatorRequest& request = unsent_.emplace_back();
   request.id = new_id();
+  request.is_urgent = true;
   PendingRequest& open = open_.begin(request.id);
   open.purpose = purpose;
   open.begun_earliest_ns = now.tai.earliest;

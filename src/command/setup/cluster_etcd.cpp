@@ -169,7 +169,8 @@ Error become_etcd(const OwnEtcd& etcd, EtcdFlags words) {
        "--listen-peer-urls=" + etcd.peer_url(), "--initial-advertise-peer-urls=" + etcd.peer_url(),
        "--initial-cluster-token=driftlock", "--quota-backend-bytes=2147483648",
        "--auto-compaction-retention=1h", "--snapshot-count=10000", "--pre-vote", "--logger=zap",
-       "--log-level=warn"});
+       "--log-level=warn", "--election-timeout=" + std::to_string(etcd.election_ms()),
+       "--heartbeat-interval=" + std::to_string(etcd.heartbeat_ms())});
   for (const std::string side : {"--", "--peer-"}) {
     words.insert(
         words.end(),

@@ -212,10 +212,13 @@ std::vector<OptionRow> connection_rows() {
        "The cluster's own etcd keeps its data and this node's certificate here."},
       {"cluster.etcd_port", DRIFTLOCK_NUMBER(cluster.etcd_port, 4790, 1, 65'534),
        "TCP port of the cluster's own etcd. Its members talk to each other on the next port."},
+      {"cluster.etcd_election_ms", DRIFTLOCK_NUMBER(cluster.etcd_election_ms, 300, 60, 50'000),
+       "The cluster's own etcd elects a new leader if the leader is silent for this time. Raise it "
+       "at all nodes if a round trip between them and a write to disk take over half as long."},
       {"cluster.etcd_timeout_ms", DRIFTLOCK_NUMBER(cluster.etcd_timeout_ms, 500, 10, 60'000),
-       "If a request is not answered within this time, a copy goes to the next member. It is given "
-       "up "
-       "after `cluster.grace_ms`."},
+       "If a request is not answered within this time, a copy goes to the next member; sooner if "
+       "the cluster's own etcd usually answers sooner. The request is given up after "
+       "`cluster.grace_ms`."},
       {"cluster.etcd_compact", Flag{DRIFTLOCK_FIELD(bool, cluster.etcd_compact), true},
        "Whether nodes compact etcd's history. They keep one revision for each 4 KiB of etcd's "
        "quota. Compaction also affects etcd's other users."},

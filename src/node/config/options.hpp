@@ -130,6 +130,7 @@ struct Options {
     std::string etcd_authority_file;
     std::string etcd_directory;
     std::int64_t etcd_port = 0;
+    std::int64_t etcd_election_ms = 0;
     std::int64_t etcd_timeout_ms = 0;
     std::int64_t ownership_ms = 0;
     std::int64_t renew_ms = 0;

@@ -24,6 +24,7 @@ using cluster::CoordinatorRequest;
 
 constexpr std::size_t kUnderWayMax = 64;
 constexpr std::size_t kLongPageBytes = 32'768;  // takes about a millisecond to decode
+constexpr auto kCopyGapMin = std::chrono::milliseconds(50);
 constexpr auto kPause = std::chrono::milliseconds(500);
 constexpr auto kMeasuredEach = std::chrono::seconds(15);
 
@@ -183,11 +184,18 @@ void EtcdCoordinator::react(const HttpResponse& response, const std::string& tro
 
 void EtcdCoordinator::begin(const CoordinatorRequest& request) {
   transactions_[request.id] = {
-      .request = request,
-      .given_up_at = Steady::now() + std::chrono::nanoseconds(options_.patience_ns),
-      .tries_left = options_.endpoints.size()};
+      .request = request, .begun_at = Steady::now(), .tries_left = options_.endpoints.size()};
   if (http_.under_way() >= kUnderWayMax) return fail(request.id, "etcd is too slow");
   transact(request.id);
+}
+
+// etcd answers no request that it has forwarded to a dead leader, and the cluster's own etcd has a
+// new leader in less than `timeout`. So the requests on which ownership depends are copied sooner.
+EtcdCoordinator::Steady::duration EtcdCoordinator::copy_gap(const Transaction& open) const {
+  const std::chrono::nanoseconds timeout(options_.timeout_ns);
+  if (!options_.is_own || !open.request.is_urgent) return timeout;
+  const auto waited = Steady::now() - open.begun_at;
+  return std::min(timeout, std::max<Steady::duration>({kCopyGapMin, 3 * round_trip_, waited / 8}));
 }
 
 void EtcdCoordinator::transact(std::uint64_t id, std::size_t ahead) {
@@ -203,15 +211,17 @@ void EtcdCoordinator::transact(std::uint64_t id, std::size_t ahead) {
   }
   const Steady::time_point now = Steady::now();
   const auto timeout = std::chrono::nanoseconds(options_.timeout_ns);
-  if (now + timeout < open.given_up_at) open.copy_at = now + timeout;
+  const auto given_up_at = open.begun_at + std::chrono::nanoseconds(options_.patience_ns);
+  if (now + timeout < given_up_at) open.copy_at = now + copy_gap(open);
   ++open.calls;
   HttpCall call =
       make_call({"/v3/kv/txn", "/etcdserverpb.KV/Txn"},
                 (grpc_ ? etcd_grpc::transaction : etcd_transaction)(open.request), ahead);
-  call.timeout_ns = std::max<std::chrono::nanoseconds>(timeout, open.given_up_at - now).count();
+  call.timeout_ns = std::max<std::chrono::nanoseconds>(timeout, given_up_at - now).count();
   send(
       std::move(call),
-      [this, id, grpc = grpc_](const HttpResponse& response, const std::string& trouble) {
+      [this, id, now, grpc = grpc_](const HttpResponse& response, const std::string& trouble) {
+        if (trouble.empty() && transactions_.contains(id)) round_trip_ = Steady::now() - now;
         call_ended(id, grpc, response, trouble);
       },
       ahead);

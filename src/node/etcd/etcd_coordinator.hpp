@@ -4,9 +4,9 @@
 // Nothing blocks but wait().
 //
 // A request goes to one endpoint. If that refuses the connection, the next is asked at once. If it
-// is silent, a copy goes to the next endpoint after each `timeout`, and the first answer counts: a
-// slow etcd still works, and a hanging member is bypassed. Every write is conditional, so at most
-// one copy is applied.
+// is silent, a copy goes to the next endpoint after each `timeout` at most, and the first answer
+// counts: a slow etcd still works, and a hanging member is bypassed. Every write is conditional, so
+// at most one copy is applied.
 #pragma once
 
 #include <chrono>
@@ -75,7 +75,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
 
   struct Transaction {
     cluster::CoordinatorRequest request;
-    Steady::time_point given_up_at;
+    Steady::time_point begun_at;
     Steady::time_point copy_at = Steady::time_point::max();
     std::size_t copies = 0;  // sent after the first
     std::size_t calls = 0;   // under way
@@ -89,6 +89,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   void change_route();
   // After a failure, switches the endpoint, interface or token if that may help.
   void react(const HttpResponse& response, const std::string& trouble);
+  [[nodiscard]] Steady::duration copy_gap(const Transaction& open) const;
   void transact(std::uint64_t id, std::size_t ahead = 0);
   void call_ended(std::uint64_t id, bool grpc, const HttpResponse& response,
                   const std::string& trouble);
@@ -108,6 +109,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   // Other threads decode them. On a busy host that would cost this thread its ownership lease.
   std::deque<std::future<cluster::CoordinatorAnswer>> long_pages_;
   std::map<std::uint64_t, Transaction> transactions_;  // without an answer
+  Steady::duration round_trip_{};                      // of the last call that has answered one
   std::size_t endpoint_ = 0;
   bool grpc_ = options_.prefers_grpc;
   bool answering_ = false;   // the last transaction was answered

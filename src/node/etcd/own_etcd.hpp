@@ -27,6 +27,9 @@ class OwnEtcd {
   [[nodiscard]] std::string client_url() const { return url(options_.etcd_port); }
   [[nodiscard]] std::string peer_url() const { return url(options_.etcd_port + 1); }
   [[nodiscard]] Nanoseconds timeout_ns() const { return options_.etcd_timeout_ms * kMillisecond; }
+  [[nodiscard]] std::int64_t election_ms() const { return options_.etcd_election_ms; }
+  // etcd wants at least five heartbeats in an election timeout, which it counts in heartbeats.
+  [[nodiscard]] std::int64_t heartbeat_ms() const { return election_ms() / 6; }
 
   [[nodiscard]] std::string data_directory() const { return options_.etcd_directory + "/data"; }
   // Only a member with this file may found an etcd. The file is lost together with the data, so a
