@@ -24,7 +24,7 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       disk_(options.member.term_default_ns),
       sender_(Duration(options.member.term_default_ns)),
       roster_(member_, engines_.rosters()),
-      standby_(member_),
+      standby_(member_, &roster_),
       kept_writer_(member_, engines_, options.store, options.kept_alone, options.kept_at_stop),
       kept_loader_(member_, engines_, kept_writer_, options.slicing.kept_page) {
   set_serve_until(kLongAgo);

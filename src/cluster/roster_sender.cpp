@@ -63,15 +63,18 @@ std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
   return updates;
 }
 
-// A node that has lost all its slots freezes its roster, because their next owners rely on it.
+// A node that has lost all its slots freezes its roster, because their next owners rely on it. So
+// does a node that may have lost them: clients that know of the take-over may end their sessions.
 void RosterSender::take_news() {
   if (std::exchange(map_changes_, member_.view().map_changes()) != member_.view().map_changes()) {
     owns_slots_ = member_.map().count_of(member_.self().id) != 0;
+    if (owns_slots_) map_version_ = std::max(map_version_, member_.map().version);
   }
   for (std::size_t lcore = 0; owns_slots_ && lcore < sources_.size(); ++lcore) {
     Source& source = sources_[lcore];
     const std::uint64_t told = source.roster->news_told();
     if (source.taken == told) continue;
+    if (!member_.tenure().lease().is_in_force(member_.now())) return;
     for (RosterNews news; source.taken < told && source.roster->next_news(news); ++source.taken) {
       ++version_;
       const auto* session = std::get_if<SessionNews>(&news);
@@ -178,12 +181,26 @@ RosterUpdate RosterSender::update_after(std::uint64_t version, const Receiver& r
     update.through = change->first;
   }
   update.through = version_;
-  update.slots.highest_epoch = kEpochEnd;
-  for (const Source& source : sources_) {
-    update.slots.slots |= source.slots.slots;
-    update.slots.highest_epoch = std::min(update.slots.highest_epoch, source.slots.highest_epoch);
-  }
+  update.slots = listed_slots();
+  update.map_version = map_version_;
   return update;
+}
+
+ListedSlots RosterSender::listed_slots() const {
+  ListedSlots listed{.slots = {}, .highest_epoch = kEpochEnd};
+  for (const Source& source : sources_) {
+    listed.slots |= source.slots.slots;
+    listed.highest_epoch = std::min(listed.highest_epoch, source.slots.highest_epoch);
+  }
+  return listed;
+}
+
+WholeRoster RosterSender::whole() const {
+  WholeRoster roster{{}, listed_slots(), map_version_};
+  for (const auto& [place, each] : entries_) {
+    if (!each.entry.empty()) roster.sessions.push_back(each.entry);
+  }
+  return roster;
 }
 
 std::size_t RosterSender::standbys() const {

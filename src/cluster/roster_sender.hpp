@@ -29,6 +29,8 @@ class RosterSender {
   [[nodiscard]] std::vector<RosterUpdate> step(const ClockReading& now);
   // TAI (`middle`) at which step() is wanted at the latest.
   [[nodiscard]] Nanoseconds wake_at() const { return wake_at_ns_; }
+  // What the standbys are told.
+  [[nodiscard]] WholeRoster whole() const;
 
   // For display: the number of nodes with a valid copy.
   [[nodiscard]] std::size_t standbys() const;
@@ -61,6 +63,7 @@ class RosterSender {
   };
 
   void take_news();
+  [[nodiscard]] ListedSlots listed_slots() const;
   void confirm();
   void leave_behind(const Receiver& receiver, Nanoseconds now_ns);
   [[nodiscard]] bool is_gone(const Receiver& receiver) const;
@@ -78,6 +81,7 @@ class RosterSender {
   std::size_t busy_sessions_ = 0;
   std::uint64_t map_changes_ = 0;
   bool owns_slots_ = false;
+  std::uint64_t map_version_ = 0;  // the newest under which it has owned slots
   Nanoseconds wake_at_ns_ = kNever;
 };
 

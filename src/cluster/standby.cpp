@@ -3,7 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/mark.hpp"
+
 namespace driftlock::cluster {
+namespace {
+
+constexpr std::size_t kLossesMax = 16;
+
+}  // namespace
 
 std::optional<RosterReceipt> Standby::received(RosterUpdate update) {
   const auto peer = member_.peers().find(update.from);
@@ -26,6 +33,7 @@ std::optional<RosterReceipt> Standby::received(RosterUpdate update) {
       if (update.record_end_ns > copy.record_end_ns) copy.renewed_at_ns = member_.time().arrival();
       copy.record_end_ns = std::max(copy.record_end_ns, update.record_end_ns);
       copy.slots = update.slots;
+      copy.map_version = update.map_version;
     }
   }
   return RosterReceipt{update.to, update.from, copy.received, copy.version, copy.record_end_ns};
@@ -34,17 +42,24 @@ std::optional<RosterReceipt> Standby::received(RosterUpdate update) {
 std::vector<Standby::Window> Standby::step(const ClockReading& now) {
   follow_map(now);
   std::vector<Window> windows;
-  if (gains_.empty() || now.state == ClockState::kLost) return windows;
-  if (!member_.view().knows_records()) {
-    member_.requests().read_records();
-    return windows;
+  if (now.state == ClockState::kLost) return windows;
+  for (Loss& loss : losses_) {
+    if (!loss.awaits_copy_until_ns) continue;
+    if (!member_.view().knows_records()) {
+      member_.requests().read_records();
+      break;
+    }
+    if (const Copy* const copy = whole_copy(loss.node, now)) {
+      loss.roster = {{}, copy->slots, copy->map_version};
+      for (const auto& [place, entry] : copy->entries) loss.roster->sessions.push_back(entry);
+      open(loss, now, windows);
+    }
+    if (loss.roster || now.tai.earliest > *loss.awaits_copy_until_ns)
+      loss.awaits_copy_until_ns.reset();
   }
-  for (auto gain = gains_.begin(); gain != gains_.end();) {
-    const Copy* copy = whole_copy(gain->first, now);
-    if (copy != nullptr) open(gain->first, gain->second, *copy, now, windows);
-    const bool done = copy != nullptr || now.tai.earliest > gain->second.until_ns;
-    gain = done ? gains_.erase(gain) : std::next(gain);
-  }
+  while (!losses_.empty() && !losses_.front().awaits_copy_until_ns &&
+         now.tai.earliest > losses_.front().leases_until_ns)
+    losses_.pop_front();
   return windows;
 }
 
@@ -55,24 +70,35 @@ void Standby::follow_map(const ClockReading& now) {
   if (std::exchange(interruptions_, interruptions) != interruptions ||
       member_.tenure().lease().lapsed()) {
     map_.version = 0;
-    return gains_.clear();
+    return losses_.clear();
   }
   const SlotMap& map = member_.map();
   if (map.version == map_.version) return;
-  const NodeId self = member_.self().id;
-  const auto version = static_cast<std::uint32_t>(map.version);
-  for (std::uint16_t i = 0; map_.version != 0 && map.version == map_.version + 1 && i < kSlotCount;
-       ++i) {
+  if (map_.version != 0 && map.version == map_.version + 1) note_losses(map, now);
+  map_ = map;
+}
+
+void Standby::note_losses(const SlotMap& map, const ClockReading& now) {
+  std::map<NodeId, Loss> by_node;
+  for (std::uint16_t i = 0; i < kSlotCount; ++i) {
     const SlotEntry& before = map_.slots[i];
     const SlotEntry& after = map.slots[i];
-    if (after.owner.node != self || after.handed_over || before.owner.node == self) continue;
-    Gain& gain = gains_[before.owner.node];
-    if (gain.map_version != version) {
-      gain = {version, saturating_add(now.tai.latest, member_.options().ownership_ns), {}};
-    }
-    gain.slots.push_back({i, before.epoch, after});
+    if (after.handed_over || after.owner.node == before.owner.node) continue;
+    Loss& loss = by_node[before.owner.node];
+    loss.leases_until_ns = std::max(loss.leases_until_ns, after.leases_until_tai_ns);
+    loss.slots[i] = {before.epoch, after};
   }
-  map_ = map;
+  for (auto& [node, loss] : by_node) {
+    loss.node = node;
+    loss.map_version = map.version;
+    if (node != member_.self().id) {
+      loss.awaits_copy_until_ns = saturating_add(now.tai.latest, member_.options().ownership_ns);
+    } else if (own_ != nullptr) {
+      loss.roster = own_->whole();
+    }
+    if (losses_.size() == kLossesMax) losses_.pop_front();
+    losses_.push_back(std::move(loss));
+  }
 }
 
 // A copy is whole if its node has granted nothing without this node's receipt. An old copy is not
@@ -92,26 +118,69 @@ const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) c
   return is_whole && is_recent ? &copy->second : nullptr;
 }
 
-void Standby::open(NodeId node, const Gain& gain, const Copy& copy, const ClockReading& now,
-                   std::vector<Window>& windows) const {
+bool Standby::Loss::lists(std::uint16_t slot) const {
+  return roster->slots.slots[slot] && slots.at(slot).former_epoch <= roster->slots.highest_epoch;
+}
+
+// The earlier losses whose rosters have the holders that the roster of `loss` lacks in the slot.
+// Nothing if some holders are on no roster here. Each change of a slot's owner changes its epoch.
+std::optional<Standby::Losses> Standby::losses_before(const Loss& loss, std::uint16_t slot) const {
+  Losses earlier;
+  for (const Loss* later = &loss; !later->lists(slot);) {
+    const std::uint64_t changed_under = later->roster->map_version;
+    if (changed_under == 0 || changed_under >= later->map_version) return std::nullopt;
+    const auto before = std::ranges::find_if(losses_, [&](const Loss& each) {
+      const auto lost = each.slots.find(slot);
+      return each.map_version < later->map_version && lost != each.slots.end() &&
+             lost->second.entry.epoch == later->slots.at(slot).former_epoch;
+    });
+    if (before == losses_.end() || !before->roster) return std::nullopt;
+    later = *earlier.insert(&*before).first;
+  }
+  return earlier;
+}
+
+std::vector<RosterEntry> Standby::awaited(const Loss& loss, const Losses& earlier,
+                                          const ClockReading& now) const {
   // A live former owner may keep renewing until it learns of the map. Only the horizon, which the
   // engine also respects, bounds those leases.
-  const bool has_stopped = now.tai.earliest > member_.take_over().stops_at(node, now);
+  const bool has_stopped = now.tai.earliest > member_.take_over().stops_at(loss.node, now);
   const Nanoseconds renewed_ns = has_stopped ? now.tai.latest : kNever;
-  std::vector<RosterEntry> sessions;
-  for (const auto& [place, entry] : copy.entries) {
-    ListedLease& lease = sessions.emplace_back(entry).lease;
+  std::vector<RosterEntry> sessions = loss.roster->sessions;
+  for (RosterEntry& session : sessions) {
+    ListedLease& lease = session.lease;
     if (lease.term_ns == 0) continue;
     lease.until_ns = std::max(lease.until_ns, saturating_add(renewed_ns, lease.term_ns));
   }
-  std::map<std::uint16_t, ReclaimWindow::Epochs> epochs;  // by lcore
-  for (const GainedSlot& each : gain.slots) {
-    if (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch) continue;
-    epochs[member_.self().lcore_of(each.entry.owner.shard)][each.slot] = each.entry.epoch;
+  // These clients may have reclaimed their locks since, with any term.
+  for (const Loss* const each : earlier) {
+    for (const RosterEntry& session : each->roster->sessions)
+      sessions.emplace_back(session).lease.until_ns = kNever;
   }
-  for (const auto& [lcore, own] : epochs) {
-    windows.push_back({node, lcore, sessions.size(),
-                       std::make_unique<ReclaimWindow>(gain.map_version, own, sessions)});
+  return sessions;
+}
+
+// Each lcore gets one window for the listed slots, and one for the others.
+void Standby::open(const Loss& loss, const ClockReading& now, std::vector<Window>& windows) const {
+  struct Part {
+    ReclaimWindow::Epochs epochs{};
+    Losses earlier;
+  };
+  std::map<std::pair<std::uint16_t, bool>, Part> parts;
+  for (const auto& [slot, lost] : loss.slots) {
+    if (lost.entry.owner.node != member_.self().id) continue;
+    std::optional<Losses> earlier = losses_before(loss, slot);
+    if (!earlier) continue;
+    DRIFTLOCK_MARK("awaits-an-earlier-roster", !earlier->empty());
+    Part& part = parts[{member_.self().lcore_of(lost.entry.owner.shard), earlier->empty()}];
+    part.epochs[slot] = lost.entry.epoch;
+    part.earlier.merge(*earlier);
+  }
+  const auto version = static_cast<std::uint32_t>(loss.map_version);
+  for (const auto& [place, part] : parts) {
+    const std::vector<RosterEntry> sessions = awaited(loss, part.earlier, now);
+    windows.push_back({loss.node, place.first, sessions.size(),
+                       std::make_unique<ReclaimWindow>(version, part.epochs, sessions)});
   }
 }
 

@@ -2,16 +2,22 @@
 // it builds the reclaim windows that tell the lcores which sessions to wait for. Without a provably
 // complete copy there is no window, and all earlier leases must run out. Owned by the cluster
 // thread, or by the simulator.
+//
+// An owner lists a slot only once it knows all holders there. If it fails before that, its roster
+// has the sessions that it has granted locks to, and the rosters of the owners before it have the
+// others. So every node keeps those rosters until their leases have ended.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "src/cluster/member/member.hpp"
-#include "src/cluster/records/roster_message.hpp"
+#include "src/cluster/roster_sender.hpp"
 #include "src/lock/failover/reclaim_window.hpp"
 
 namespace driftlock::cluster {
@@ -25,7 +31,9 @@ class Standby {
     std::unique_ptr<ReclaimWindow> window;
   };
 
-  explicit Standby(Member& member) : member_(member) {}
+  // `own` has this node's roster.
+  explicit Standby(Member& member, const RosterSender* own = nullptr)
+      : member_(member), own_(own) {}
 
   [[nodiscard]] std::optional<RosterReceipt> received(RosterUpdate update);
   // Call after each input to the member, with `now` read after that input.
@@ -38,32 +46,44 @@ class Standby {
     Nanoseconds record_end_ns = kLongAgo;  // see NodeRecord::renewal()
     Nanoseconds renewed_at_ns = kLongAgo;  // when that end arrived
     ListedSlots slots;
+    std::uint64_t map_version = 0;
     std::map<RosterPlace, RosterEntry> entries;
     // Changes are buffered until the last update, because a partial set is not a consistent roster.
     std::uint64_t received = 0;
     std::uint64_t newest = 0;  // an update omits entries that changed again up to this version
     std::map<RosterPlace, RosterEntry> staged;
   };
-  struct GainedSlot {
-    std::uint16_t slot = 0;
+  struct LostSlot {
     std::uint32_t former_epoch = 0;
     SlotEntry entry;
   };
-  struct Gain {
-    std::uint32_t map_version = 0;
-    Nanoseconds until_ns = kLongAgo;  // deadline for a valid copy to arrive
-    std::vector<GainedSlot> slots;
+  // The slots that one map has taken from one node, without their holders.
+  struct Loss {
+    NodeId node = 0;
+    std::uint64_t map_version = 0;
+    Nanoseconds leases_until_ns = kLongAgo;
+    std::optional<Nanoseconds> awaits_copy_until_ns;
+    std::map<std::uint16_t, LostSlot> slots;
+    std::optional<WholeRoster> roster;
+
+    // Whether the roster has every holder in the slot.
+    [[nodiscard]] bool lists(std::uint16_t slot) const;
   };
+  using Losses = std::set<const Loss*>;
 
   void follow_map(const ClockReading& now);
+  void note_losses(const SlotMap& map, const ClockReading& now);
   [[nodiscard]] const Copy* whole_copy(NodeId node, const ClockReading& now) const;
-  void open(NodeId node, const Gain& gain, const Copy& copy, const ClockReading& now,
-            std::vector<Window>& windows) const;
+  [[nodiscard]] std::optional<Losses> losses_before(const Loss& loss, std::uint16_t slot) const;
+  [[nodiscard]] std::vector<RosterEntry> awaited(const Loss& loss, const Losses& earlier,
+                                                 const ClockReading& now) const;
+  void open(const Loss& loss, const ClockReading& now, std::vector<Window>& windows) const;
 
   Member& member_;
+  const RosterSender* own_;
   std::map<NodeId, Copy> copies_;
-  std::map<NodeId, Gain> gains_;  // by former owner
-  SlotMap map_;                   // the last one, unless this node's lease has lapsed since
+  std::deque<Loss> losses_;  // by consecutive maps, the oldest first
+  SlotMap map_;              // the last one, unless this node's lease has lapsed since
   std::uint64_t interruptions_ = 0;
 };
 

@@ -115,10 +115,12 @@ class Leases {
                             const LockKey& name) const {
     return roster_.admit(session, key_hash, name);
   }
-  // covers() for a reclaim. The roster does not apply to a slot that is still being reclaimed.
+  // covers() for a reclaim. While a slot is being reclaimed, the roster of its former owner lists
+  // the clients that still have a lease. A client that may resume may have none.
   [[nodiscard]] bool covers_reclaim(std::uint32_t session, std::uint64_t key_hash,
                                     const LockKey& name) const {
-    return covers(session, key_hash, name) || !roster_.vouches_for(slot_of(name));
+    return covers(session, key_hash, name) ||
+           (!roster_.vouches_for(slot_of(name)) && !ledger_.resumes.may_resume(session));
   }
   // covers() for a waiter, whose lock is already on the roster.
   [[nodiscard]] bool covers_waiter(std::uint32_t session) const {

@@ -53,6 +53,9 @@ RUNS = [
     *(Run("standby", guard, False) for guard in (
         "NO_CONFIRMATION", "NO_WRITTEN_RECORD", "NO_RECORD_CHECK", "NO_FRESH_RECORD", "NO_LOCKS_LISTED",
         "NO_TERM_LISTED", "NO_ABANDONING")),
+    Run("succession"),
+    *(Run("succession", guard, False) for guard in (
+        "NO_EARLIER_ROSTER", "NO_ANY_TERM", "NO_NEW_WORD", "NO_UNCHANGED_ROSTER", "NO_LISTED_RESUME")),
     Run("leaving"),
     *(Run("leaving", guard, False) for guard in ("NO_DRAINING", "NO_MAP_BINDING", "NO_INCARNATION_BINDING")),
     Run("one_id"),

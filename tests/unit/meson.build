@@ -47,7 +47,7 @@ unit_modules = {
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
        'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_two_stores', 'cluster_values',
-       'local_store', 'move_pace', 'single_node',
+       'cluster_succession', 'local_store', 'move_pace', 'single_node',
        'cluster_vouching', 'kept_deadlines', 'kept_formats', 'steady_time', 'token_floor'],
       [cluster_dep]],
     'hw': [

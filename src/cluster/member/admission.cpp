@@ -42,7 +42,11 @@ void Admission::consider_join(const ClockReading& now) {
   const Nanoseconds from_ns =
       joining_.joins_after(view_.revisions().map != 0 ? &map_ : nullptr, past_);
   if (now.tai.earliest > from_ns) {
-    if (due) begin_join(now);
+    if (due && awaits_take_over(now)) {
+      requests_.begin_read(now);
+    } else if (due) {
+      begin_join(now);
+    }
     return;
   }
   const std::string why =
@@ -87,6 +91,25 @@ bool Admission::listens(const ClockReading& now) const {
            return !view_.told_renewals().has_told(each.first) &&
                   each.second.record.earliest_lease_end() < now.tai.earliest;
          });
+}
+
+// After a crash, the standbys know who may hold locks in this node's slots, and this node does not.
+// It would have to wait for all leases, so it leaves the slots to a failover if one is due soon.
+bool Admission::awaits_take_over(const ClockReading& now) const {
+  const std::optional<NodeRecord>& before = joining_.predecessor();
+  // Promises carry a lease past the written one, until the next renewal.
+  const auto runs_until = [this](const NodeRecord& record) {
+    return saturating_add(record.lease_end_tai_ns, options_.quiet_ns());
+  };
+  const auto may_run = [&](const auto& each) {
+    return each.second.mod_revision != 0 && now.tai.earliest <= runs_until(each.second.record);
+  };
+  if (!options_.has_standbys || !before || map_.count_of(self_.id) == 0 ||
+      past_.restore_is_waited_out || std::ranges::none_of(peers_, may_run))
+    return false;
+  const Nanoseconds crashed_by_ns = std::min(joining_.read_at(), runs_until(*before));
+  const Nanoseconds failover_ns = 2 * options_.ownership_ns + 3 * requests_.round_trip();
+  return now.tai.earliest <= saturating_add(crashed_by_ns, failover_ns);
 }
 
 bool Admission::has_peer_elsewhere() {

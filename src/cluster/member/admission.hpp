@@ -32,6 +32,7 @@ class Admission {
   [[nodiscard]] bool misses_a_renewal() const;
   [[nodiscard]] bool doubts_clock() const;
   [[nodiscard]] bool listens(const ClockReading& now) const;
+  [[nodiscard]] bool awaits_take_over(const ClockReading& now) const;
   [[nodiscard]] bool has_peer_elsewhere();
   [[nodiscard]] bool finds_service_running(const ClockReading& now) const;
   void pass_lost_state(const ClockReading& now);

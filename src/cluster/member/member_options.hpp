@@ -19,7 +19,8 @@ struct MemberOptions {
   Nanoseconds grace_ns = 5 * kSecond;         // how long promises carry past the last confirmation
   Nanoseconds stagger_ns = 5 * kMillisecond;  // between two survivors' attempts to take over
   Nanoseconds term_default_ns = 5 * kSecond;  // of clients: the horizon stays this far ahead
-  bool stores_map = true;  // false: each start makes the map anew, with its epoch as the version
+  bool stores_map = true;     // false: each start makes the map anew, with its epoch as the version
+  bool has_standbys = false;  // the other nodes keep this node's roster
   bool rebalance = true;
   Nanoseconds rebalance_after_ns = 2 * kSecond;  // since the members last changed
   std::uint32_t move_slots_max = 128;            // in one hand-over

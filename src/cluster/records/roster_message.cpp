@@ -14,7 +14,7 @@ constexpr std::uint8_t kReceiptOp = 12;
 constexpr std::uint16_t kAnyLock = 0xFFFF;  // in place of a count
 constexpr std::size_t kBodyBytesMax = wire::kOpsSentMax * wire::kRecordBytes;
 static_assert(sizeof(wire::RosterHead) + sizeof(wire::RosterEntryHead) +
-                  kListedLocksMax * sizeof(LockPrint) <=
+                  kListedLocksMax * sizeof(LockPrint) + sizeof(RosterUpdate::map_version) <=
               kBodyBytesMax);
 
 std::size_t bytes_of(const RosterEntry& entry) {
@@ -24,7 +24,7 @@ std::size_t bytes_of(const RosterEntry& entry) {
 }
 
 std::size_t bytes_of(const RosterUpdate& update) {
-  std::size_t bytes = sizeof(wire::RosterHead);
+  std::size_t bytes = sizeof(wire::RosterHead) + sizeof(update.map_version);
   for (const auto& each : update.entries) bytes += bytes_of(each.second);
   return bytes;
 }
@@ -118,6 +118,7 @@ std::vector<std::uint8_t> write(const RosterUpdate& update, const ClockReading& 
     put(static_cast<std::uint16_t>(entry.namespaces.size()));
     std::ranges::for_each(entry.namespaces, put);
   }
+  put(update.map_version);
   return datagram;
 }
 
@@ -152,6 +153,7 @@ std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> dat
   for (auto& [place, entry] : update.entries) {
     if (!take_namespaces(body, entry)) return std::nullopt;
   }
+  take_record(body, update.map_version);  // an earlier release sends none, or pads with zeros
   return update;
 }
 

@@ -16,17 +16,27 @@ namespace driftlock::cluster {
 // A session's place at its node: the lcore in the high half, the index in the low one.
 using RosterPlace = std::uint64_t;
 
+// A node's whole roster at one moment.
+struct WholeRoster {
+  std::vector<RosterEntry> sessions;
+  ListedSlots slots;
+  std::uint64_t map_version = 0;  // see RosterUpdate
+};
+
 // The entries that have changed in the versions (after, through], each as it is now.
 struct RosterUpdate {
   NodeId from = 0;
   NodeId to = 0;
   std::uint64_t after = 0;
   std::uint64_t through = 0;
-  std::uint64_t newest =
-      0;  // the owner's version now. The next two fields count in the last update
+  // The owner's version now. The next three fields count in the last update.
+  std::uint64_t newest = 0;
   // The owner waits for this standby until a later lease end than this is in its record.
   Nanoseconds record_end_ns = kLongAgo;
   ListedSlots slots;
+  // The newest map that may have changed the roster; 0: not known. The roster still lists what
+  // the owner has granted in the slots that a later map has taken from it.
+  std::uint64_t map_version = 0;
   std::vector<std::pair<RosterPlace, RosterEntry>> entries;
 
   [[nodiscard]] bool is_last() const { return through == newest; }

@@ -13,6 +13,7 @@ cluster::MemberOptions member_options(const Options& options) {
                                                   : member.ownership_ns / 3;
   member.grace_ns = options.cluster.grace_ms * kMillisecond;
   member.term_default_ns = options.lease.term_default_ms * kMillisecond;
+  member.has_standbys = options.cluster.standby;
   member.rebalance = options.cluster.rebalance;
   member.rebalance_after_ns = options.cluster.rebalance_after_ms * kMillisecond;
   return member;

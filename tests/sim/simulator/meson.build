@@ -51,8 +51,8 @@ if get_option('mutants')
   mutant_tests = files('../mutant_tests_main.cpp')
   foreach name : ['client/client_cluster', 'client/client_errors', 'client/client_moving_locks',
                   'cluster/cluster_absence', 'cluster/cluster_hand_over', 'cluster/cluster_parts',
-                  'cluster/cluster_standby', 'cluster/cluster_two_stores', 'cluster/cluster_vouching',
-                  'cluster/single_node', 'cluster/steady_time',
+                  'cluster/cluster_standby', 'cluster/cluster_succession', 'cluster/cluster_two_stores',
+                  'cluster/cluster_vouching', 'cluster/single_node', 'cluster/steady_time',
                   'gossip/clock_ensemble', 'lock/engine_cluster', 'lock/engine_resume']
     mutant_tests += files('../../unit' / name + '_test.cpp')
   endforeach

@@ -118,6 +118,22 @@ TEST_F(Rosters, AStandbyThatIsLeftBehindKnowsItByTheRecord) {
   EXPECT_TRUE(windows_.empty());
 }
 
+// A client that knows of the take-over may end its session at the former owner.
+TEST_F(Rosters, AnOwnerWithoutItsLeaseDropsNoSession) {
+  const std::uint32_t session = busy_session();
+  run(5 * kMillisecond);
+  world_.store_up = world_.node(0).reaches_peers = false;
+  run(2 * world_.options.ownership_ns);
+  ASSERT_EQ(world_.served(0), 0U);
+  ledger_.sessions.at(session).state = SessionState::kEnding;
+  roster_.relist(session);
+  run(5 * kMillisecond);
+  EXPECT_EQ(sender_.whole().sessions.size(), 1U);
+  world_.store_up = world_.node(0).reaches_peers = true;
+  run(kSecond);
+  EXPECT_TRUE(sender_.whole().sessions.empty());
+}
+
 // Its promises go on, as those of a node do that is restarted at once.
 TEST_F(Rosters, ASilentStandbyHoldsUpASessionForTwoRenewalsAtMost) {
   for (int phase = 0; phase < 10; ++phase) {
