@@ -108,6 +108,10 @@ wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_ke
 
 std::uint32_t Engine::witness(std::uint64_t client_id, const wire::WitnessRecord& report,
                               const ClockReading& now) {
+  if (report.has_closed != 0) {
+    authority_.windows.take_farewell(client_id, report.client_life);
+    return kNil;
+  }
   const std::uint32_t session = sessions_.witness(client_id, report.client_life, report.fate);
   queues_.serve(now);
   sessions_.give_back_claims(now);  // now: an idle node may sleep before its next turn

@@ -25,25 +25,13 @@ type agentLink struct {
 	allReadNs   int64 // when the agent was last seen to have read everything
 }
 
-// willOf returns nil if no session is open at a node that hears agents.
-func willOf(c *core) (will []byte) {
-	nodes := join(c.router.slots.serving)
-	for _, l := range c.router.links {
-		if l.session == nil || l.session.features&featureHearsAgents == 0 {
-			continue
-		}
-		if !among(l.address, nodes...) {
-			nodes = append(nodes, l.address)
-		}
-		own := l.session.clientKey
-		key := digest(32, own.secret, []byte("driftlock v1 witness"), c.env.identity)
-		will = appendLayout(nil, willHeadBytes, willHead{magic: willMagic, lockDelayMs: c.env.lockDelayMs,
-			clientID: own.id, clientLife: le.Uint64(c.env.identity), key: *(*[32]byte)(key)})
+// encode returns the message for the agent.
+func (w *will) encode() []byte {
+	out := appendLayout(nil, willHeadBytes, w.head)
+	for i := 0; i < len(w.nodes) && i < willNodesMax; i++ {
+		out = appendLayout(out, willNodeBytes, willNode{address: w.nodes[i].Addr().As16(), udpPort: w.nodes[i].Port()})
 	}
-	for i := 0; will != nil && i < len(nodes) && i < willNodesMax; i++ {
-		will = appendLayout(will, willNodeBytes, willNode{address: nodes[i].Addr().As16(), udpPort: nodes[i].Port()})
-	}
-	return will
+	return out
 }
 
 // follow is called in each turn, before a new session asks for a lock.
@@ -56,8 +44,8 @@ func (a *agentLink) follow(c *core) {
 	}
 	if version != a.version {
 		a.version = version
-		if will := willOf(c); will != nil {
-			a.will, a.isDelivered = will, false
+		if w := willOf(c); w != nil {
+			a.will, a.isDelivered = w.encode(), false
 		}
 	} else if c.env.nowNs < a.checkNs {
 		return

@@ -98,6 +98,7 @@ type core struct {
 	locking    *locking
 	successors ordered[netip.AddrPort] // of a failed owner: they wait for this client's reclaims
 	graceTerm  graceTerm
+	farewell   farewell
 	isClosing  bool
 
 	hasUsedIdentity bool
@@ -136,6 +137,9 @@ func (c *core) submit(o *operation) {
 func (c *core) cancel(o *operation) { c.locking.operations.finish(o, nil) }
 
 func (c *core) close() {
+	if !c.isClosing && c.router.slots.version != 0 && c.mayTell() {
+		c.farewell = farewell{willOf(c), c.env.nowNs + farewellNs}
+	}
 	c.isClosing = true
 	for _, h := range c.locking.holds.byToken {
 		c.locking.holds.end(h)
@@ -159,8 +163,11 @@ func (c *core) receive(in []byte) {
 
 // step does what is due, and returns the local time of the next step.
 func (c *core) step() int64 {
+	if c.isClosed() {
+		return never
+	}
 	if c.isClosing {
-		return c.send()
+		return least(c.send(), c.farewell.send(c.env))
 	}
 	k := c.locking
 	k.holds.step()
@@ -220,7 +227,7 @@ func (c *core) tellSuccessors() {
 	if c.locking.holds.loose.size() > 0 {
 		return
 	}
-	mayTell := c.env.lockDelayMs == 0 || !c.locking.hasLostLocks // a lost lock is to stay taken for its delay
+	mayTell := c.mayTell()
 	for _, node := range c.successors.all() {
 		c.successors.remove(node)
 		if mayTell {
@@ -235,6 +242,9 @@ func (c *core) tellSuccessors() {
 		l.awaitedLife = 0
 	}
 }
+
+// mayTell reports whether successors may stop waiting for this client. A lost lock must stay taken for its delay.
+func (c *core) mayTell() bool { return c.env.lockDelayMs == 0 || !c.locking.hasLostLocks }
 
 // The rest implements listener.
 

@@ -1484,6 +1484,49 @@ func decodeWillNode(in []byte) (r willNode) {
 	return r
 }
 
+const witnessRecordBytes = 96
+
+// witnessRecord: The first record of an agent's report, and of the answer.
+type witnessRecord struct {
+	op         uint8
+	fate       uint8
+	slot       uint8
+	hasFailed  uint8
+	timeMs     uint32
+	clientLife uint64
+	sessionID  uint64
+	host       [16]byte
+	path       [12]byte
+	hasClosed  uint8
+}
+
+func (r witnessRecord) put(out []byte) {
+	out[0] = r.op
+	out[1] = r.fate
+	out[2] = r.slot
+	out[3] = r.hasFailed
+	le.PutUint32(out[4:], r.timeMs)
+	le.PutUint64(out[8:], r.clientLife)
+	le.PutUint64(out[16:], r.sessionID)
+	copy(out[24:], r.host[:])
+	copy(out[40:], r.path[:])
+	out[52] = r.hasClosed
+}
+
+func decodeWitnessRecord(in []byte) (r witnessRecord) {
+	r.op = in[0]
+	r.fate = in[1]
+	r.slot = in[2]
+	r.hasFailed = in[3]
+	r.timeMs = le.Uint32(in[4:])
+	r.clientLife = le.Uint64(in[8:])
+	r.sessionID = le.Uint64(in[16:])
+	copy(r.host[:], in[24:])
+	copy(r.path[:], in[40:])
+	r.hasClosed = in[52]
+	return r
+}
+
 const programReportBytes = 32
 
 // programReport: What a program tells the agent about itself.

@@ -28,10 +28,13 @@ ClusterCore::ClusterCore(const SessionOptions& options, const SecretKey& seed,
 
 void ClusterCore::open(const LocalTime& now) {
   told_open_ = told_closed_ = false;
+  if (farewell_.end()) change_life(now);
   router_.open(now);
 }
 
 void ClusterCore::close(const LocalTime& now) {
+  if (!router_.is_closing() && map_version() != 0 && options_.fresh_random && reclaims_.may_tell())
+    farewell_.begin(will(), now.local_ns);
   operations_.close(now);
   reclaims_.close();
   router_.close(now);
@@ -64,7 +67,7 @@ void ClusterCore::turn(const LocalTime& now) {
 Nanoseconds ClusterCore::wake_at() const {
   Nanoseconds at = kNever;
   for (const auto& link : router_.links()) at = std::min(at, link->wake_at());
-  if (router_.is_closing()) return at;  // nothing else is looked after any more
+  if (router_.is_closing()) return std::min(at, farewell_at());  // nothing else goes on
   return std::min({at, router_.next_server_at(), reclaims_.wake_at(), operations_.wake_at(),
                    router_.fetch().wake_at()});
 }
@@ -72,6 +75,8 @@ Nanoseconds ClusterCore::wake_at() const {
 std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint8_t> out,
                                        Endpoint& to) {
   turn(now);
+  if (router_.is_closing() && now.local_ns >= farewell_at()) [[unlikely]]
+    return farewell_.next_datagram(now.local_ns, out, to);
   if (router_.may_have_idle(now)) [[unlikely]] {
     if (const std::size_t bytes = close_idle(now, out, to); bytes != 0) return bytes;
   }
@@ -82,10 +87,11 @@ std::size_t ClusterCore::next_datagram(const LocalTime& now, std::span<std::uint
   }
 }
 
-// The close is sent once. If it is lost, the session's lease runs out.
+// The close is sent once. If it is lost, the session's lease runs out. A lock that is being
+// reclaimed is protected only while its former owner lists the session, so all sessions stay.
 std::size_t ClusterCore::close_idle(const LocalTime& now, std::span<std::uint8_t> out,
                                     Endpoint& to) {
-  const std::unique_ptr<Link> link = router_.take_idle(now);
+  const std::unique_ptr<Link> link = router_.take_idle(reclaims_.locks_moving() != 0, now);
   if (link == nullptr) return 0;
   DRIFTLOCK_MARK("idle-session-closed", link->core().is_open());
   link->touch().close(now);

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/client/routing/farewell.hpp"
 #include "src/client/routing/operations.hpp"
 #include "src/client/session/session_core.hpp"
 #include "src/wire/endpoint.hpp"
@@ -120,6 +121,9 @@ class ClusterCore {
                                              Endpoint& to);
   [[nodiscard]] std::size_t close_idle(const LocalTime& now, std::span<std::uint8_t> out,
                                        Endpoint& to);
+  [[nodiscard]] Nanoseconds farewell_at() const {
+    return router_.is_closed() ? kNever : farewell_.due_ns();
+  }
   void collect(const LocalTime& now);
   void collect(Link& link, const LocalTime& now);
   void change_life_if_free(const LocalTime& now);
@@ -133,6 +137,7 @@ class ClusterCore {
   Router router_;
   Reclaims reclaims_{options_, router_, events_};
   Operations operations_{options_, router_, reclaims_, memory_};
+  Farewell farewell_;
   SessionCounters of_closed_;  // of the links that are gone
   bool has_used_life_ = false;
   std::uint32_t opens_trusted_ = 1;  // see change_life_after_silence()

@@ -227,7 +227,8 @@ void Reclaims::find_successors(const LocalTime& now) {
     if (!router_.map().has_changed(slot) || owner.udp_port == 0) continue;
     if (is_among(successors_, owner)) continue;
     successors_.push_back(owner);
-    router_.reach(owner, now);
+    // If that owner fails too, its successor waits for the clients of both.
+    router_.reach(owner, now).was_asked_for_locks = true;
   }
 }
 

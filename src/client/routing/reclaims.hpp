@@ -53,6 +53,8 @@ class Reclaims {
   void note_restart() { has_restarted_ = true; }
   void note_loss() { has_lost_locks_ = true; }
   void tell_lost(std::uint64_t token);
+  // Whether successors may stop waiting for this client.
+  [[nodiscard]] bool may_tell() const;
 
  private:
   [[nodiscard]] bool are_over() const;
@@ -65,7 +67,6 @@ class Reclaims {
   [[nodiscard]] Endpoint owner_of(const MovingLock& lock);
   void tell_successors(const LocalTime& now);
   void tell_restarted(const LocalTime& now);
-  [[nodiscard]] bool may_tell() const;
 
   const SessionOptions& options_;
   Router& router_;

@@ -172,8 +172,9 @@ void Router::keep_a_spare(const LocalTime& now) {
     idle_check_ns_ = std::min(idle_check_ns_, now.local_ns);
 }
 
-std::unique_ptr<Link> Router::take_idle(const LocalTime& now) {
+std::unique_ptr<Link> Router::take_idle(bool locks_move, const LocalTime& now) {
   idle_check_ns_ = map_.version() == 0 ? kNever : now.local_ns + kUnusedNs / 2;
+  if (locks_move) return nullptr;
   const auto is_busy = [this](const Link& link) {
     return !link.ours.empty() || !link.core().is_unused() || fetch_.asks(link);
   };

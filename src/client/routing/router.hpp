@@ -50,7 +50,7 @@ class Router {
   }
   // Removes a link that holds nothing, has not been used lately and is no spare; null if there is
   // none. The caller closes its session.
-  [[nodiscard]] std::unique_ptr<Link> take_idle(const LocalTime& now);
+  [[nodiscard]] std::unique_ptr<Link> take_idle(bool locks_move, const LocalTime& now);
   void note_sent(const Link& link, const LocalTime& now);
   [[nodiscard]] Nanoseconds search_at() const { return search_at_ns_; }
   void search(const std::vector<Endpoint>& servers, const LocalTime& now);

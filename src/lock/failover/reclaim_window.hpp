@@ -87,6 +87,11 @@ class ReclaimWindows {
   void take(std::uint32_t session, const ReclaimsComplete& word);
   // A client that has died reclaims nothing, under any map.
   void take_death(std::uint64_t client_id, std::uint64_t client_life);
+  // Neither does one that has closed. Its word counts only for the windows that are open, since a
+  // copy of its process may go on with the same life.
+  void take_farewell(std::uint64_t client_id, std::uint64_t client_life) {
+    tell_windows({client_id, client_life, ~std::uint32_t{0}});
+  }
   // The slot's window. Null if there is none; then all earlier leases must run out.
   [[nodiscard]] const ReclaimWindow* of(std::uint16_t slot, std::uint32_t epoch) const;
 

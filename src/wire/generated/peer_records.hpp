@@ -112,7 +112,8 @@ struct [[gnu::packed, gnu::may_alias]] RosterHead {
   std::uint16_t from = 0;
   std::uint16_t to = 0;
   // the number of entries that follow. After them, each entry that may hold any lock has a count
-  // and that many namespaces, all u16; none means all
+  // and that many namespaces, all u16; none means all. A u64 comes last: the newest map version
+  // under which the sender has changed the roster, or 0
   std::uint16_t count = 0;
   // the update has the changes after this version
   std::uint64_t after = 0;

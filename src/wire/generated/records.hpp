@@ -281,7 +281,9 @@ struct [[gnu::packed, gnu::may_alias]] WitnessRecord {
   std::array<std::uint8_t, 16> host{};
   // PathSigns
   std::array<std::uint8_t, 12> path{};
-  std::array<std::uint8_t, 44> reserved_52{};
+  // 1: the client has closed, and reclaims no lock. The client sends this itself
+  std::uint8_t has_closed = 0;
+  std::array<std::uint8_t, 43> reserved_53{};
 };
 static_assert(sizeof(WitnessRecord) == 96);
 

@@ -312,5 +312,28 @@ TEST_F(ClientInCluster, AGrantThatCameTooLateIsNotReclaimedAfterARestart) {
   EXPECT_EQ(held_at_nodes(), 0U);
 }
 
+// Node 2 has not heard of the take-over, and would take the session off its roster.
+TEST_F(ClientInCluster, ASessionAtTheFormerOwnerStaysUntilItsLocksAreReclaimed) {
+  begin(8);
+  const auto sessions_at_former_owner = [this] {
+    return nodes_[2].engine->gauges().sessions_active.read();
+  };
+  for (std::uint32_t slot = 0; slot < kSlotCount; slot += 2) give(slot, 2, 8);
+  tell_all();
+  run(3 * kSecond);
+  for (std::uint32_t slot = 0; slot < kSlotCount; slot += 2) give(slot, 0, 9);
+  ++version_;
+  tell(0);
+  tell(1);
+  nodes_[0].unheard = [](wire::Op op) { return op == wire::Op::kReclaim; };
+  client_->renew_now(now());
+  run(500 * kMillisecond);
+  EXPECT_EQ(sessions_at_former_owner(), 1U);
+  nodes_[0].unheard = [](wire::Op) { return false; };
+  run(2 * kSecond);
+  EXPECT_EQ(client_->locks_held(), 8U);
+  EXPECT_EQ(sessions_at_former_owner(), 0U);
+}
+
 }  // namespace client_cluster_test
 }  // namespace driftlock::test

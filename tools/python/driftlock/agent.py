@@ -2,7 +2,6 @@
 
 import array
 import contextlib
-import hashlib
 import os
 import socket
 import stat
@@ -12,6 +11,7 @@ from . import protocol, system
 from .addresses import Endpoint, is_ipv6
 from .core.context import MS
 from .core.core import Core
+from .core.will import will_of
 
 _CHECK_NS = 500 * MS
 _PATH, _FORMER_PATH = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"
@@ -31,16 +31,8 @@ def _packed(node: Endpoint) -> bytes:
 
 def _will_of(core: Core) -> bytes:
     """Empty if no session is open at a node that hears agents."""
-    context = core.context
-    sessions = {link.address: link.session for link in core.router.links.values() if link.session}
-    own = next((each.client_key for each in sessions.values() if each.features & protocol.HEARS_AGENTS), None)
-    if own is None:
-        return b""
-    key = hashlib.blake2b(b"driftlock v1 witness" + context.identity, digest_size=32, key=own.key).digest()
-    nodes = list(dict.fromkeys([*sessions, *core.router.map.serving]))[:protocol.WILL_NODES_MAX]
-    head = protocol.WillHead(lock_delay_ms=context.settings.lock_delay_ms, client_id=own.client_id,
-                             client_life=int.from_bytes(context.identity, "little"), key=key)
-    return head.pack() + b"".join(map(_packed, nodes))
+    will = will_of(core.context, core.router)
+    return will.head.pack() + b"".join(map(_packed, will.nodes)) if will else b""
 
 
 def _socket_for_agent() -> socket.socket:

@@ -1717,6 +1717,31 @@ class WillNode(NamedTuple):
         return cls._make(values)
 
 
+WITNESS_RECORD_LAYOUT = struct.Struct("<BBBBIQQ16s12sB43x")
+
+
+class WitnessRecord(NamedTuple):
+    """The first record of an agent's report, and of the answer."""
+    op: int = Op.WITNESS
+    fate: int = Fate.ALIVE
+    slot: int = NO_SLOT
+    has_failed: int = 0
+    time_ms: int = 0
+    client_life: int = 0
+    session_id: int = 0
+    host: bytes = b""
+    path: bytes = b""
+    has_closed: int = 0
+
+    def pack(self) -> bytes:
+        return WITNESS_RECORD_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "WitnessRecord":
+        values = list(WITNESS_RECORD_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
 PROGRAM_REPORT_LAYOUT = struct.Struct("<IB15sffI")
 
 

@@ -14,6 +14,7 @@ from .operation import Operation
 from .router import Router
 from .session import Session
 from .slot_map import SlotMap
+from .will import Farewell, will_of
 
 _TELLING_NS = 1500 * MS  # if a successor does not hear the client by then, it waits for the lease
 
@@ -27,6 +28,7 @@ class Core:
         self._holds, self._operations = self._locking.holds, self._locking.operations
         self._successors: dict[Endpoint, None] = {}  # of a failed owner: they wait for this client's reclaims
         self._audits: dict[Session, Audit] = {}
+        self._farewell = Farewell(context, None)
         self._is_closing = self._has_used_identity = False
         self._opens_trusted = 1
 
@@ -58,6 +60,8 @@ class Core:
         self._locking.release(operation)
 
     def close(self) -> None:
+        if not self._is_closing and self.router.map.version and self._may_tell():
+            self._farewell = Farewell(self.context, will_of(self.context, self.router))
         self._is_closing = True
         for hold in list(self._holds.by_token.values()):
             self._holds.end(hold)
@@ -76,7 +80,8 @@ class Core:
     def step(self) -> int:
         """Does what is due. Returns the local time of the next step."""
         if self._is_closing:
-            return min((link.send() for link in self.router.links.values() if link.session), default=NEVER)
+            wake_ns = min((link.send() for link in self.router.links.values() if link.session), default=NEVER)
+            return wake_ns if self.is_closed() else min(wake_ns, self._farewell.send())
         self._holds.step()
         self._operations.step()
         self._tell_successors()
@@ -126,10 +131,12 @@ class Core:
                 words.append(Operation(Op.RECLAIM_COMPLETE, node=link.address, token=link.awaited_life,
                                        patience_ns=_TELLING_NS))
                 link.awaited_life = 0
-        if words and self.context.settings.lock_delay_ms and self._locking.has_lost_locks:
-            return  # a lost lock must stay taken for its delay
-        for word in words:
+        for word in words if self._may_tell() else ():
             self._locking.submit(word)
+
+    def _may_tell(self) -> bool:
+        """Whether successors may stop waiting for this client. A lost lock must stay taken for its delay."""
+        return not (self.context.settings.lock_delay_ms and self._locking.has_lost_locks)
 
     # -- router.MapListener
 
