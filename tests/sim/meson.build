@@ -45,6 +45,8 @@ foreach name, options : {
   'clock_set_back_with_a_failing_disk': '--seed 34 --faults all --often 3 --advances --predict act',
   'early_grant_from_a_lane': '--seed 9200442 --nodes 2 --faults grant-moved --often 5 --keys 3 --advances',
   'grant_repeated_after_its_move': '--seed 9300001 --nodes 3 --faults all --advances --kept-locks',
+  'second_take_over_after_a_step': '--seed 5100028 --nodes 3 --survive',
+  'survivor_is_replaced_in_turn': '--seed 233 --nodes 3 --survive',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')

@@ -182,7 +182,10 @@ void SimClient::hear(const Event& event) {
       !events_.step_is_counted) {
     events_.violate("clock", "a client finds the node's clock stepped, which it was not");
   }
-  if (event.kind == EventKind::kClosed && !closing_) core_->open(read());
+  if (event.kind == EventKind::kClosed && !closing_) {
+    reopened_ns_ = events_.now_ns();
+    core_->open(read());
+  }
 }
 
 void SimClient::pump() {

@@ -63,7 +63,8 @@ class SimClient {
   void finish_work();
   void probe();
   void close();
-  void forget();  // what it still believes is written down, and over
+  void close_session();  // and opens another
+  void forget();         // what it still believes is written down, and over
   [[nodiscard]] bool settled() const;
   // True if no task holds the token, and the core has nothing left to do.
   [[nodiscard]] bool has_forgotten(std::uint64_t token) const;
@@ -131,7 +132,6 @@ class SimClient {
   void submit(Task& task, const client::Operation& operation);
   void record(Task& task, const client::Operation& operation, Nanoseconds called_ns);
   void record_answer(Task& task, const client::Completion& completion);
-  void close_session();
   [[nodiscard]] client::Operation choose();
   [[nodiscard]] client::Operation choose_group(std::uint32_t count);
   [[nodiscard]] client::Operation operation_on(std::uint32_t key) const;
@@ -163,6 +163,7 @@ class SimClient {
   bool probing_ = false;
   bool probed_ = false;
   bool closing_ = false;
+  Nanoseconds reopened_ns_ = kLongAgo;  // after close_session(); kNever until then
   std::uint64_t sessions_lost_ = 0;
   std::uint64_t split_groups_ = 0;  // that it got
 };

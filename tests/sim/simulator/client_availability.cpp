@@ -11,6 +11,7 @@ void SimClient::acquire_own(Task& task, std::size_t index) {
 }
 
 void SimClient::check_wait(const Task& task, const client::Completion& completion) {
+  if (task.called_ns <= reopened_ns_) return;
   const Nanoseconds waited_ns = events_.now_ns() - task.called_ns;
   const bool is_granted = completion.verdict == client::Verdict::kAnswered &&
                           completion.reply.status == wire::Status::kOk;

@@ -122,6 +122,7 @@ Operation SimClient::choose_group(std::uint32_t count) {
 
 void SimClient::close_session() {
   trace("closes its session");
+  reopened_ns_ = kNever;
   for (std::size_t i = 0; i < tasks_.size(); ++i) {
     drop(tasks_[i]);
     tasks_[i].rest.clear();

@@ -57,6 +57,7 @@ Cluster::Cluster(Events& events, const SimOptions& options, std::vector<Place> p
   MemberPlan plan = member_plan(std::move(slots), options.survive);
   plan.options.encrypts = options.seed % 16 == 0;
   plan.options.has_safeguards = options.has_safeguards;
+  plan.options.member.has_standbys = options.has_standbys();
   for (std::uint32_t i = 0; i < places_.size(); ++i) {
     plan.index = i;
     clocks_.push_back(

@@ -168,8 +168,19 @@ CLUSTER_MUTATIONS = [
     ("renewals-forgotten", "a silent session is waited for until the lease end with which it was listed", [
         (STANDBY, "if (lease.term_ns == 0) continue;", "if (MUTANT || lease.term_ns == 0) continue;")]),
     ("any-slot-vouched-for", "a roster counts for a slot whose earlier holders its owner did not know", [
-        (STANDBY, "if (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch) continue;",
-         "if (!MUTANT && (!copy.slots.slots[each.slot] || each.former_epoch > copy.slots.highest_epoch)) continue;")]),
+        (STANDBY, "!later->lists(slot);", "!MUTANT && !later->lists(slot);")]),
+    ("earlier-roster-ignored", "after a second failure, only the clients of the second owner are waited for", [
+        (STANDBY, "part.earlier.merge(*earlier);", "if (!MUTANT) part.earlier.merge(*earlier);")]),
+    ("changed-roster-believed", "a roster counts for a slot whose locks its owner has dropped since", [
+        (STANDBY, "changed_under >= later->map_version)", "(!MUTANT && changed_under >= later->map_version))")]),
+    ("roster-shrinks-without-lease", "an owner that may have been replaced takes sessions off its roster", [
+        (SENDER, "if (!member_.tenure().lease().is_in_force(", "if (!MUTANT && !member_.tenure().lease().is_in_force(")]),
+    ("former-session-closed", "a client closes the session whose locks it is still reclaiming", [
+        ("src/client/routing/router.cpp", "if (locks_move)", "if (locks_move && !MUTANT)")]),
+    ("farewell-ignored", "a successor waits for a client that has closed", [
+        ("src/lock/engine.cpp", "authority_.windows.take_farewell(", "if (!MUTANT) authority_.windows.take_farewell(")]),
+    ("restart-keeps-slots", "a node that is restarted at once waits for all leases of its slots", [
+        ("src/cluster/member/admission.cpp", "if (due && awaits_take_over(now))", "if (!MUTANT && due && awaits_take_over(now))")]),
     ("complete-too-early", "a client says that it has reclaimed all while some locks are on their way", [
         ("src/client/routing/reclaims.cpp", "if (!are_over()) return;",
          "if (!are_over() && !(MUTANT && locks_moving() != 0)) return;")]),
@@ -234,6 +245,7 @@ CLUSTER_MUTATIONS = [
 
 # Arguments of the simulator for those that need some faults to meet: `--faults all` finds them too seldom.
 SEARCHES = {
+    "farewell-ignored": "--nodes 3 --survive",
     "no-floor-by-the-clock": "--nodes 3 --faults none --lose-state",
     "tokens-without-lanes": "--nodes 3 --faults move --lose-state",
     "resumed-by-a-ticket": "--nodes 3 --resume --faults partition,node-crash --often 5",
@@ -284,6 +296,11 @@ UNIT_TESTS = {
     "complete-too-early": "ClientInCluster.TheSuccessorOfAFailedOwnerIsToldWhenAllIsReclaimed",
     "grants-unconfirmed": "Rosters.*",
     "roster-not-whole": "Rosters.*",
+    "roster-shrinks-without-lease": "Rosters.*",
+    "former-session-closed": "ClientInCluster.ASessionAtTheFormerOwner*",
+    "restart-keeps-slots": "Restart.*",
+    "earlier-roster-ignored": "TwoFailures.*",
+    "changed-roster-believed": "TwoFailures.*",
     "gap-forgets-rosters": "Rosters.ACopyOutlastsAGapOfTheStandbysLease",
     "unheard-peer-trusted": "MissedPeer.MayHaveHad*",
     "guard-for-ever": "ClockEnsembleTest.AGuardEndsThoughNobodyIsHeardAnyMore",

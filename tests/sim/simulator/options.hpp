@@ -92,6 +92,9 @@ struct Fault {
   bool way = false;  // one-way partition: from the node
 };
 
+// The size of a kClientCrash in which the program closes its client.
+inline constexpr Nanoseconds kEndsInOrder = -1;
+
 struct SimOptions {
   std::uint64_t seed = 1;
   std::array<bool, kFaultKinds> faults{};

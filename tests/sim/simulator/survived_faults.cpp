@@ -37,6 +37,23 @@ class Script {
   void at_one(FaultKind kind, Nanoseconds span_ns, Nanoseconds size = 0) {
     add(kind, span_ns, node_, size);
   }
+  // Half of the nodes that are cut off from their peers cannot reach the coordinator either.
+  void vary_cut() {
+    if (faults_.back().kind == FaultKind::kPeerCut && random_.chance(0.5))
+      at_one(FaultKind::kStoreCut, kLongNs);
+  }
+  // Half of the nodes that die take client 0 with them: it dies too, or ends in order just then.
+  // Other nodes may be restarted at once.
+  void vary_crash() {
+    if (faults_.back().kind != FaultKind::kNodeCrash) return;
+    if (random_.chance(0.5)) {
+      const bool closes = faults_.size() == 1 && random_.chance(0.5);
+      at_all(FaultKind::kClientCrash, kMillisecond, closes ? kEndsInOrder : 0);
+      limit_last_to_client(0);
+    } else if (faults_.size() == 1 && random_.chance(0.5)) {
+      faults_.back().until_ns = at_ns_ + ms(10, 500);
+    }
+  }
   void limit_last_to_client(int client) { faults_.back().target = client; }
   void at_all(FaultKind kind, Nanoseconds span_ns, Nanoseconds size = 0) {
     add(kind, span_ns, kAll, size);
@@ -144,6 +161,8 @@ std::vector<Fault> plan_survived_faults(const SimOptions& options) {
     default:
       script.at_one(kOfOneNode[options.seed / 7 % kOfOneNode.size()], kLongNs);
   }
+  script.vary_cut();
+  script.vary_crash();
   return script.faults();
 }
 

@@ -27,17 +27,13 @@ Nanoseconds longest_wait(const std::vector<Fault>& faults) {
   Nanoseconds wait_ns = 3 * kSecond;
   for (const Fault& fault : faults) {
     if (fault.kind == FaultKind::kStoreSlow) wait_ns += 3 * static_cast<Nanoseconds>(fault.size);
-    // Without its standbys, a node's slots can move only by waiting for its leases.
-    // The same holds if a survivor is cut off for longer than the others, and is replaced in turn.
-    if (fault.kind == FaultKind::kPeerCut || fault.kind == FaultKind::kStoreElection)
-      wait_ns += kDefaultTermNs;
     // The nodes lose their clocks one after the other, within a third of the fault. Slots may be
     // taken over from each of them, and the term counts from the last take-over.
     if (fault.kind == FaultKind::kSourceStep)
       wait_ns += (fault.until_ns - fault.from_ns) / 3 + kDefaultTermNs;
     // A node that has never read of its new slots has listed no holders of them for its standbys.
     const bool is_cut = fault.kind == FaultKind::kStoreCut || fault.kind == FaultKind::kStoreOneWay;
-    if (is_cut && faults.size() > 1) wait_ns += kDefaultTermNs;
+    if (is_cut && &fault != &faults.back()) wait_ns += kDefaultTermNs;
   }
   // A node that fails just after it got the slots of a wrong clock has not listed their holders.
   if (faults.size() == 2 && faults[0].kind == FaultKind::kNodeLies &&
@@ -244,7 +240,8 @@ void World::make_clients() {
       plan.think_ns = 300 * kMillisecond;
       plan.wait_max_ns = longest_wait(faults_);
       plan.is_healthy = std::ranges::none_of(faults_, [i](const Fault& fault) {
-        return fault.kind == FaultKind::kPartition && fault.target == static_cast<int>(i);
+        const bool dies = fault.kind == FaultKind::kClientCrash && fault.size != kEndsInOrder;
+        return (dies || fault.kind == FaultKind::kPartition) && fault.target == static_cast<int>(i);
       });
     }
     clients_.push_back(std::make_unique<SimClient>(events_, network_, oracle_, history_, plan,

@@ -185,7 +185,9 @@ void World::inject(const Fault& fault) {
     case FaultKind::kNodeSetBack:
       return each_node(nodes_, fault, [&](Place& place) { inject(fault, place); });
     case FaultKind::kClientCrash:
-      return each_target(clients_, fault, [](SimClient& client) { client.crash(); });
+      return each_target(clients_, fault, [&](SimClient& client) {
+        fault.size == kEndsInOrder ? client.close_session() : client.crash();
+      });
     case FaultKind::kClientPause:
       return each_target(clients_, fault, [&](SimClient& client) { client.pause(fault.until_ns); });
     case FaultKind::kClockOffset:
