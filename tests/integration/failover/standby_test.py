@@ -53,6 +53,7 @@ def keep_locking(service, client, names):
 
 
 def only_the_dead_holders_lock_waits(service, strike):
+    """strike(NAME) gets the name of a lock in the slot that matters."""
     names = cluster_with_standbys(service)
     dead_name, kept_name = next(names), next(names)
     dead = service.spawn([sys.executable, "-c", HOLDER, service.folder / "client", dead_name])
@@ -62,19 +63,46 @@ def only_the_dead_holders_lock_waits(service, strike):
     keep_locking(service, busy, itertools.cycle(list(itertools.islice(names, 20))))
     until("only the worker is busy", lambda: service.ask(1, "cluster")["sessions_busy"] == 1)
     dead.send_signal(signal.SIGKILL)
-    strike()
-    stranger = service.client("127.0.0.2:4780")
+    strike(kept_name)
+    stranger = service.client(f"127.0.0.{max(service.nodes)}:4780")
     stranger.lock(next(names), wait=WAIT_S).release()
     assert kept.still_held()
     assert is_refused(stranger, kept_name) and is_refused(stranger, dead_name)
 
 
 def case_killed(service):
-    only_the_dead_holders_lock_waits(service, lambda: service.kill(1))
+    only_the_dead_holders_lock_waits(service, lambda _: service.kill(1))
 
 
 def case_frozen(service):
-    only_the_dead_holders_lock_waits(service, lambda: service.nodes[1].send_signal(signal.SIGSTOP))
+    only_the_dead_holders_lock_waits(service, lambda _: service.nodes[1].send_signal(signal.SIGSTOP))
+
+
+def case_killed_and_started_at_once(service):
+    def restart(_):
+        service.kill(1)
+        service.start(1)
+    only_the_dead_holders_lock_waits(service, restart)
+
+
+def case_the_successor_is_killed_too(service):
+    def kill_two(name):
+        service.kill(1)
+        until("the slot is taken over", lambda: service.ask(2, "cluster", "where", name)["node"] != 1)
+        successor = service.ask(2, "cluster", "where", name)["node"]
+        until("the last node is its standby", lambda: service.ask(successor, "cluster")["standbys"] == 1)
+        service.kill(successor)
+    only_the_dead_holders_lock_waits(service, kill_two)
+
+
+def case_a_client_that_closes_while_its_node_is_dead_is_not_waited_for(service):
+    name = next(cluster_with_standbys(service))
+    leaving = service.client(SERVERS, term=TERM_S)
+    lock = leaving.lock(name, wait=WAIT_S)
+    service.nodes[1].send_signal(signal.SIGSTOP)
+    leaving.close()
+    assert not lock.still_held()
+    service.client("127.0.0.2:4780").lock(name, wait=WAIT_S).release()
 
 
 def case_an_idle_client_is_asked_by_its_second_node(service):

@@ -37,8 +37,12 @@ class Machine:
         system.wait_for("booted")
         self._inside = ["nsenter", "--target", str(system.pid), "--mount", "--net", "env", "PATH=/run/bin:/usr/bin"]
 
+    def inside(self, *command: object) -> list[str]:
+        """The command, as it is started on this machine."""
+        return [*self._inside, *map(str, command)]
+
     def run(self, *command: object, check: bool = True) -> str:
-        return str(run([*self._inside, *map(str, command)], timeout_s=150, check=check))
+        return str(run(self.inside(*command), timeout_s=150, check=check))
 
     def ask(self, *words: object) -> Any:
         return json.loads(self.run("driftlock", "--json", *words, check=False).splitlines()[0])
