@@ -73,7 +73,12 @@ Status LockOperations::may_reclaim(std::uint32_t session, const wire::ReclaimReq
       !authority_.ownership.may_be_reclaimed(now, name) && !is_held(key_hash, name, held_as);
   // Every lease of the incarnation before is over, this one too.
   const bool over = now.tai.earliest > authority_.ownership.leases_until(duty);
-  return over || released ? Status::kNotHeld : Status::kOk;
+  if (over || released) return Status::kNotHeld;
+  const std::uint32_t lock = ledger_.locks.find(key_hash, name);
+  const std::uint32_t own = lock == kNil ? kNil : ledger_.holder_under(lock, held_as);
+  // A late request must not move the hold to a session that the client no longer renews.
+  const bool is_late = own != kNil && is_superseded(session, ledger_.locks.claim(own).session);
+  return is_late ? Status::kMoving : Status::kOk;
 }
 
 // Whether the client has opened `by_session` after `session`.
@@ -98,7 +103,6 @@ Status LockOperations::may_resume(std::uint32_t session, const wire::ReclaimRequ
   const std::uint64_t token = request.token;
   const std::uint32_t lock = ledger_.locks.find(key_hash, name);
   const std::uint32_t own = lock == kNil ? kNil : ledger_.holder_under(lock, token);
-  // A late request must not move the hold to a session that the client no longer renews.
   if (own != kNil && is_superseded(session, ledger_.locks.claim(own).session))
     return Status::kMoving;
   if (KeptHold* const hold = ledger_.kept.find(token); hold != nullptr && hold->is_resumable()) {

@@ -43,7 +43,7 @@ class EngineFixture : public ::testing::Test {
 
   ClockReading reading() const {
     if (clock_state_ == ClockState::kLost) return {};
-    return {Interval::around(now_ns_, kHalfWidth), 0, clock_state_, 0, jumped_ahead_ns_};
+    return {Interval::around(now_ns_, half_width_ns_), 0, clock_state_, 0, jumped_ahead_ns_};
   }
   RequestContext context() const {
     RequestContext context;
@@ -64,11 +64,12 @@ class EngineFixture : public ::testing::Test {
     return node_->open(1, *keyring_.find(1), request, context());
   }
   Client open(Nanoseconds term_ns = 5 * kSecond, std::uint8_t flags = 0,
-              std::uint16_t lock_delay_ms = 0) {
+              std::uint16_t lock_delay_ms = 0, std::uint8_t life = 0) {
     wire::OpenRequest request;
     request.flags = flags;
     request.lock_delay_ms = lock_delay_ms;
-    request.client_nonce[0] = ++nonces_;
+    request.client_nonce[life == 0 ? 0 : sizeof(std::uint64_t)] = ++nonces_;
+    if (life != 0) request.client_nonce[1] = life;  // sessions of one life share the first 8 bytes
     request.slots = 4;
     request.term_ns = term_ns;
     request.cookie = open_raw(request).cookie;
@@ -205,6 +206,7 @@ class EngineFixture : public ::testing::Test {
       std::make_unique<Engine>(small_options(), keyring_, std::pmr::new_delete_resource());
   Nanoseconds now_ns_ = kStart;
   ClockState clock_state_ = ClockState::kSync;
+  Nanoseconds half_width_ns_ = kHalfWidth;
   Nanoseconds jumped_ahead_ns_ = 0;
   std::uint8_t nonces_ = 0;
 };

@@ -29,6 +29,17 @@ TEST_F(EngineRestart, HolderReclaimsItsLockUnderItsToken) {
   EXPECT_EQ(release(a, "x", held.token).status, Status::kOk);
 }
 
+TEST_F(EngineRestart, ALateReclaimOfALeftSessionTakesNothing) {
+  Client first = open();
+  const Reply held = acquire(first, "x");
+  next_life();
+  Client left = open(5 * kSecond, 0, 0, 7);
+  Client used = open(5 * kSecond, 0, 0, 7);
+  ASSERT_EQ(reclaim(used, "x", held.token, held.ticket).status, Status::kOk);
+  EXPECT_EQ(reclaim(left, "x", held.token, held.ticket).status, Status::kMoving);
+  EXPECT_EQ(release(used, "x", held.token).status, Status::kOk);
+}
+
 TEST_F(EngineRestart, FreshGrantsWaitForOldLeasesAndHaveHigherTokens) {
   Client a = open();
   const Reply held = acquire(a, "x");
