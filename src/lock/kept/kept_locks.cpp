@@ -105,14 +105,14 @@ void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
 
 // In a cluster a step back is not stored: the other clocks may not have made it, and a later owner
 // would end the lock early. A single node's store follows all steps by itself.
-void KeptLocks::clock_was_set(Nanoseconds by_ns) {
+void KeptLocks::clock_was_set(Nanoseconds by_ns, const ClockReading& now) {
   const bool has_peers = ledger_.options.has_peers;
   ledger_.kept.visit([&](KeptHold& hold) {
     ledger_.kept.set_due(hold, kLongAgo);
+    if (by_ns < 0) hold.stored_until_ns = 0;  // the stored length may not reach that end any more
     if (!hold.is_kept() || (has_peers && !shifts_kept_in_cluster(by_ns))) return;
     DRIFTLOCK_MARK("kept-over-a-clock-step", true);
-    hold.keep_until(std::max<Nanoseconds>(1, after_setting(hold.stored.until_ns, by_ns)));
-    hold.stored_until_ns = std::min(hold.stored_until_ns, hold.stored.until_ns);
+    hold.keep_until(std::max<Nanoseconds>(1, after_setting(hold.stored.until_ns, by_ns)), now);
     if (has_peers && by_ns > 0) ledger_.kept.note_change(hold);
   });
 }

@@ -48,7 +48,7 @@ class KeptLocks {
     });
   }
   // `by_ns` is negative for a step back.
-  void clock_was_set(Nanoseconds by_ns);
+  void clock_was_set(Nanoseconds by_ns, const ClockReading& now);
   // Forgets the records in slots that have another owner or epoch now.
   void follow_duties();
 

@@ -172,9 +172,11 @@ Status KeptRequests::keep(Subject& subject, Nanoseconds for_ns, std::string_view
   }
   // The time counts from the arrival, so a late copy would keep the lock for longer than was asked.
   // If the request was only overtaken, its client asks again with a new number.
-  if (hold.stored.until_ns < needed_ns && subject.may_prolong) {
-    hold.keep_until(saturating_add(needed_ns, kKeptSpareNs));
-    hold.stored.length_ns = for_ns + kKeptSpareNs;
+  const bool is_on_its_way =
+      hold.stored.until_ns >= needed_ns && hold.stored_version < hold.version;
+  if (!is_on_its_way && subject.may_prolong) {
+    hold.keep_until(std::max(saturating_add(needed_ns, kKeptSpareNs), hold.stored.until_ns + 1),
+                    now);
     ledger_.kept.note_change(hold);
   }
   // A slow store never catches up with a short time. Once that has passed, the client asks for 1

@@ -50,6 +50,11 @@ struct KeptHold {
   [[nodiscard]] bool is_suspended() const { return is_resumable() && claim != kNil; }
   [[nodiscard]] bool outlives_session() const { return is_kept() || is_resumable(); }
   void keep_until(Nanoseconds until_ns) { owner.lease_end_ns = stored.until_ns = until_ns; }
+  // A later request may be answered from this end, so the length must reach it too.
+  void keep_until(Nanoseconds until_ns, const ClockReading& now) {
+    keep_until(until_ns);
+    stored.length_ns = std::max<Nanoseconds>(0, until_ns - now.tai.earliest);
+  }
 };
 
 class KeptTable {

@@ -237,6 +237,27 @@ TEST_F(EngineKept, AClockThatWasSetBackDoesNotProlongItForEver) {
   EXPECT_EQ(try_as_another(), Status::kOk);
 }
 
+TEST_F(EngineKept, TheStoredLengthCoversWhatAWideBoundHasAdded) {
+  half_width_ns_ = 3 * kSecond;
+  keep(10 * kMillisecond);
+  half_width_ns_ = kHalfWidth;
+  ASSERT_EQ(ask(Op::kKeepFor, 2500 * kMillisecond).status, Status::kOk);
+  next_incarnation();
+  load();
+  pass(2 * kSecond);
+  EXPECT_EQ(try_as_another(), Status::kBusy);
+}
+
+TEST_F(EngineKept, AfterAClockStepALongerTimeIsStoredAnew) {
+  keep(kMinute);
+  for (const Nanoseconds step_ns : {10 * kMinute, -10 * kMinute}) {
+    now_ns_ += step_ns;
+    jumped_ahead_ns_ += step_ns;
+    pass(kMillisecond);
+    keep(30 * kSecond);
+  }
+}
+
 TEST_F(EngineKept, ALateValueReplacesNoNewerOne) {
   ask(Op::kSetValue, 2, "new");
   ask(Op::kSetValue, 1, "old");
