@@ -79,6 +79,23 @@ void Locking::end_session(const LocalTime& now) {
   lease_.renew_view();
 }
 
+void Locking::pass_releases_on() {
+  const auto pass_on = [this](const LockName& name, std::uint64_t token) {
+    wire::AcquireRequest named;
+    named.namespace_id = name.namespace_id;
+    named.key_length = name.length;
+    named.key = name.bytes;
+    moves_.abandon_hold(named, token, false);
+  };
+  flights_.for_each([&](const Flight& flight) {
+    if (flight.record.op == wire::Op::kRelease && flight.asker != Asker::kNobody)
+      pass_on(name_in(flight.record), wire::token_of(flight.record));
+  });
+  for (const PendingOperation& each : outbox_.pending()) {
+    if (each.operation.op == wire::Op::kRelease) pass_on(each.operation.name, each.operation.token);
+  }
+}
+
 void Locking::fail_everything(const LocalTime& now) {
   moves_.return_adoptions(now);
   flights_.for_each([&](Flight& flight) { finish(flight, Verdict::kSessionLost, {}, now); });

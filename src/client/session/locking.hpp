@@ -26,6 +26,9 @@ class Locking {
   void end_session(const LocalTime& now);
   // Ends every operation as kSessionLost. The holds stay.
   void fail_everything(const LocalTime& now);
+  // Call before either if the node has restarted. It may have handed holds over before, so the
+  // unanswered releases go to the locks' owners again.
+  void pass_releases_on();
 
   // Completes an acquire from an early grant, if there is one.
   [[nodiscard]] std::optional<Completion> take_early_grant(const Operation& operation,

@@ -309,6 +309,7 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
                         !locking_.held().empty() && session_.options.reopen &&
                         !session_.options.may_resume() &&
                         session_.lease.view()->state(now.local_ns) != HolderState::kLost;
+  if (session_.is_open() && header.epoch > session_.epoch) locking_.pass_releases_on();
   if (reclaims) {
     locking_.fail_everything(now);
   } else if (session_.is_open()) {
