@@ -71,6 +71,8 @@ void Adjustment::look(const SkewEvidence& evidence, bool owns, Nanoseconds local
   }
   const bool proven = found == Reason::kAlerts ||
                       (found != Reason::kNone && evidence.enough && found != Reason::kClients);
+  // Estimates are noisy, so one improbable estimate needs later statements to confirm it.
+  const Nanoseconds age_ns = found == Reason::kEstimate ? evidence.age_ns : 0;
   const bool calm = found == Reason::kNone && local_ns - latest_ns_ >= options_.calm_ns;
   switch (stage_) {
     case Stage::kNormal:
@@ -80,7 +82,7 @@ void Adjustment::look(const SkewEvidence& evidence, bool owns, Nanoseconds local
         guard_ns_ = 0;
         go(Stage::kNormal, evidence, local_ns);
         reason_ = Reason::kNone;
-      } else if (proven && local_ns - stage_ns_ >= options_.confirm_ns) {
+      } else if (proven && local_ns - stage_ns_ - options_.confirm_ns >= age_ns) {
         go(Stage::kWithdrawn, evidence, local_ns);
       }
       return;

@@ -48,6 +48,7 @@ struct SkewEvidence {
   bool improbable = false;       // own estimate is further off than its stated error
   Nanoseconds offset_ns = 0;     // own estimate minus the fused one
   double offset_sigma_ns = 0.0;  // standard deviation of offset_ns
+  Nanoseconds age_ns = 0;        // of the newest statement of a peer
   std::size_t accusers = 0;      // peers whose alerts name this node
   std::size_t faulty_max = 0;
   std::size_t clients = 0;           // the number of clients that state their own time

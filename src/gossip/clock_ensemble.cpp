@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 
 namespace driftlock {
 namespace {
@@ -81,13 +82,49 @@ const ClockEnsemble::Look& ClockEnsemble::look(const LocalNow& now, const Client
   look_.sources.clear();
   gossip_.sources(now, look_.sources);
   look_.fused = fuse_by_majority(look_.sources, gossip_.faulty_max(), gossip_.peers().size() + 1);
+  const bool was_tie = break_tie();
   look_.evidence = weigh(clients);
   adjustment_.look(look_.evidence, owns, now.local_ns);
-  find_margin();
+  const LocalRate rate = rates_.learn(
+      now.rate,
+      adjustment_.stage() == gossip::Stage::kNormal && now.clock.state == ClockState::kSync,
+      now.local_ns);
+  find_margin(rate);
+  if (was_tie) {  // the last source is no peer
+    look_.sources.pop_back();
+    look_.fused.verdicts.pop_back();
+    look_.fused.weights.pop_back();
+    --look_.fused.voters;
+  } else {
+    agreed_.learn(look_.fused, rate, now.local_ns);
+  }
   tell_changes(send);
   accuse(send);
   hear_admissions();
   return look_;
+}
+
+// If one vote is missing to outvote a false clock, the time that was last agreed on casts it. True
+// if that has decided; it is then the last of the sources.
+bool ClockEnsemble::break_tie() {
+  auto& [now, sources, fused, evidence] = look_;
+  const std::optional<FusionSource> agreed = agreed_.at(now.local_ns);
+  if (!agreed || fused.voters != 2 * fused.faulty_allowed || !misses_all_others(sources, fused))
+    return false;
+  sources.push_back(*agreed);
+  Fused decided = fuse(sources, fused.faulty_allowed);
+  const auto is_outvoted = [&](SourceVerdict before, SourceVerdict after) {
+    return before != SourceVerdict::kFalse && after == SourceVerdict::kFalse;
+  };
+  const bool decides = decided.valid && decided.verdicts.back() == SourceVerdict::kUsed &&
+                       !std::equal(fused.verdicts.begin(), fused.verdicts.end(),
+                                   decided.verdicts.begin(), std::not_fn(is_outvoted));
+  if (decides) {
+    fused = std::move(decided);
+  } else {
+    sources.pop_back();
+  }
+  return decides;
 }
 
 // Two nodes that contradict each other cannot tell who is wrong.
@@ -130,15 +167,13 @@ SkewEvidence ClockEnsemble::weigh(const ClientClocks& clients) const {
   evidence.improbable = fused.verdicts[0] == SourceVerdict::kImprobable;
   evidence.offset_ns = sources[0].estimate_ns - fused.estimate_ns;
   evidence.offset_sigma_ns = std::hypot(sources[0].sigma_ns, fused.sigma_ns);
+  evidence.age_ns =
+      std::ranges::min(std::span(sources).subspan(1), {}, &FusionSource::age_ns).age_ns;
   return evidence;
 }
 
-void ClockEnsemble::find_margin() {
+void ClockEnsemble::find_margin(const LocalRate& rate) {
   const auto& [now, sources, fused, evidence] = look_;
-  const LocalRate rate = rates_.learn(
-      now.rate,
-      adjustment_.stage() == gossip::Stage::kNormal && now.clock.state == ClockState::kSync,
-      now.local_ns);
   ClockMargin margin;
   margin.suspected = adjustment_.stage() != gossip::Stage::kNormal;
   margin.guard_ns = adjustment_.guard_ns();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "src/gossip/adjustment.hpp"
+#include "src/gossip/agreed_time.hpp"
 #include "src/gossip/clock_margin.hpp"
 #include "src/gossip/gossip.hpp"
 #include "src/gossip/rate_memory.hpp"
@@ -88,7 +89,8 @@ class ClockEnsemble {
 
  private:
   [[nodiscard]] SkewEvidence weigh(const ClientClocks& clients) const;
-  void find_margin();
+  [[nodiscard]] bool break_tie();
+  void find_margin(const LocalRate& rate);
   void tell_changes(const Gossip::Send& send);
   void accuse(const Gossip::Send& send);
   void hear_admissions();
@@ -98,6 +100,7 @@ class ClockEnsemble {
   Gossip gossip_;
   Adjustment adjustment_;
   RateMemory rates_;
+  AgreedTime agreed_;
   Look look_;
   ClockMargin margin_;
   std::vector<NodeId> accused_;

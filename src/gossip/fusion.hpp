@@ -35,6 +35,7 @@ struct FusionSource {
   double sigma_ns = 0.0;  // of its estimate and the path, combined
   bool direct = false;
   bool is_known_wrong = false;  // it has no vote, and its verdict is kFalse
+  Nanoseconds age_ns = 0;       // of its statement, at most
 };
 
 inline constexpr double kFusionSigmas = 4.5;  // the statistical bound's k, as the clock's own

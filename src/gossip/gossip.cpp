@@ -282,12 +282,12 @@ void Gossip::sources(const LocalNow& now, std::vector<FusionSource>& out) const 
   }
   out.push_back(self);
   for (const HeldStatement& held : statements_.all()) {
-    // A node that was cut off reports all others as dead. A recent statement refutes that.
-    const bool is_dead =
-        membership_.state(held.said.origin) == gossip::MemberState::kDead &&
-        held.age_at(now.local_ns, now.rate).most_ns >= options_.membership.suspicion_ns;
-    if (is_dead) continue;
     FusionSource source;
+    source.age_ns = held.age_at(now.local_ns, now.rate).most_ns;
+    // A node that was cut off reports all others as dead. A recent statement refutes that.
+    const bool is_dead = membership_.state(held.said.origin) == gossip::MemberState::kDead &&
+                         source.age_ns >= options_.membership.suspicion_ns;
+    if (is_dead) continue;
     source.id = held.said.origin;
     source.hard = held.tai_at(now.local_ns, now.rate);
     source.direct = held.direct;

@@ -177,6 +177,29 @@ TEST_F(ClockEnsembleTest, AClockThatWasFoundWrongHasNoVote) {
   EXPECT_TRUE(node(3).ensemble->may_take_ownership());
 }
 
+TEST_F(ClockEnsembleTest, TheLastAgreedTimeDecidesBetweenTwoSurvivors) {
+  run(kSecond);
+  node(2).is_up = false;
+  run(20 * kSecond);  // its statement has expired
+  node(3).off_ns = 5 * kSecond;
+  run(2 * kSecond);
+  EXPECT_EQ(published(1).state, ClockState::kSync);
+  EXPECT_TRUE(node(1).ensemble->may_take_ownership());
+  EXPECT_FALSE(node(3).ensemble->may_take_ownership());
+  EXPECT_TRUE(published(3).tai.contains(now_ns_));
+}
+
+TEST_F(ClockEnsembleTest, TheLastAgreedTimeOutvotesNobodyAfterACommonStep) {
+  run(kSecond);
+  node(2).is_up = false;
+  run(12 * kSecond);
+  node(1).off_ns = node(3).off_ns = 5 * kSecond;
+  run(6 * kSecond);
+  node(3).off_ns = 0;
+  run(2 * kSecond);
+  EXPECT_TRUE(node(1).ensemble->may_take_ownership());
+}
+
 TEST_F(ClockEnsembleTest, IfNobodyCanTellWhoIsWrongANodeAlertsAndServes) {
   node(2).is_up = false;
   for (const NodeId id : {NodeId{1}, NodeId{3}})

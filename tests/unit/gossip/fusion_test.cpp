@@ -130,6 +130,17 @@ TEST(Adjustment, AShortSuspicionCostsNoOwnership) {
   EXPECT_EQ(stages(adjustment), (std::vector{Stage::kSuspect, Stage::kNormal}));
 }
 
+TEST(Adjustment, OldStatementsConfirmNoImprobableEstimate) {
+  Adjustment adjustment({});
+  SkewEvidence evidence = off_by(50'000);
+  for (; evidence.age_ns < 3 * kSecond; evidence.age_ns += 100 * kMillisecond) {
+    adjustment.look(evidence, true, evidence.age_ns);
+  }
+  EXPECT_EQ(adjustment.stage(), Stage::kSuspect);
+  adjustment.look(off_by(50'000), true, 3 * kSecond);
+  EXPECT_EQ(adjustment.stage(), Stage::kWithdrawn);
+}
+
 TEST(Adjustment, OneAccuserIsNotBelieved) {
   Adjustment adjustment({});
   SkewEvidence evidence = off_by(0);
