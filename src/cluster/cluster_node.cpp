@@ -277,12 +277,15 @@ void ClusterNode::list_holders() {
   const MoveOrder* const order = member_.moving();
   if (order != nullptr && order->id == listed_move_) {
     const std::uint16_t lcore = member_.self().lcore_of(order->from.shard);
-    if (!listing_) listing_ = engines_.list_holders(lcore);
+    if (!listing_) {
+      listing_ = engines_.list_holders(
+          lcore, order->may_be_reclaimed ? order->slots : std::vector<std::uint16_t>());
+    }
     lcore_of(lcore).run(*listing_);
     // After a lapse the slots may get new epochs, which frees holders that are not listed yet.
     const bool has_lapsed = member_.tenure().lease().lapsed();
     if (!listing_->is_done() && !has_lapsed) return;
-    if (listing_->whole() && !has_lapsed && !order->has_unknown_holders) {
+    if (listing_->whole() && !has_lapsed) {
       now_ = member_.now();  // the receiver's time to answer begins after the scan
       sender_.give(listing_->take(), now_, listing_->of_one_session());
     } else {

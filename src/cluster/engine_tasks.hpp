@@ -111,11 +111,20 @@ class BarrierTask final : public EngineTask {
 // allocates.
 class HolderTask final : public EngineTask {
  public:
-  HolderTask(std::size_t holders_max, std::size_t sessions_max, const Slicing& slicing)
-      : records_(slicing.records), budget_(slicing), by_session_(sessions_max) {
+  // `reclaimed` are those of the slots whose earlier holders may still be unknown.
+  HolderTask(std::size_t holders_max, std::size_t sessions_max, const Slicing& slicing,
+             std::vector<std::uint16_t> reclaimed)
+      : records_(slicing.records),
+        budget_(slicing),
+        by_session_(sessions_max),
+        reclaimed_(std::move(reclaimed)) {
     holders_.reserve(holders_max);
   }
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    const auto is_settled = [&](std::uint16_t slot) {
+      return engine.ownership().is_settled(now, slot);
+    };
+    if (cursor_ == 0) whole_ = std::ranges::all_of(reclaimed_, is_settled);
     cursor_ = engine.hand_over(
         cursor_, records_, now, [this](const HandedClaim& holder, std::uint32_t session) {
           of_one_session_ = std::max(of_one_session_, ++by_session_[session]);
@@ -126,7 +135,7 @@ class HolderTask final : public EngineTask {
     return is_done_ || budget_.is_spent(now);
   }
   [[nodiscard]] bool is_done() const { return is_done_; }
-  // False if there were more holders than expected.
+  // False if some holders are unknown, or if there were more than expected.
   [[nodiscard]] bool whole() const { return whole_; }
   // The most holds that any session has among them.
   [[nodiscard]] std::uint32_t of_one_session() const { return of_one_session_; }
@@ -137,6 +146,7 @@ class HolderTask final : public EngineTask {
   TurnBudget budget_;
   std::vector<HandedClaim> holders_;
   std::vector<std::uint32_t> by_session_;
+  std::vector<std::uint16_t> reclaimed_;
   std::uint32_t of_one_session_ = 0;
   std::uint32_t cursor_ = 0;  // index of the next lock
   bool is_done_ = false;

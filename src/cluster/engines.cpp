@@ -145,11 +145,13 @@ void Engines::work() {
   if (sweeps()) sweep();
 }
 
-std::unique_ptr<HolderTask> Engines::list_holders(std::uint16_t lcore) const {
+std::unique_ptr<HolderTask> Engines::list_holders(std::uint16_t lcore,
+                                                  std::vector<std::uint16_t> reclaimed) const {
   constexpr std::size_t kSpare = 1024;  // granted since the gauge was set
   const Engine& engine = *lcores_[lcore].engine;
   return std::make_unique<HolderTask>(engine.gauges().holders.read() + kSpare,
-                                      engine.options().sessions.sessions_max, slicing_);
+                                      engine.options().sessions.sessions_max, slicing_,
+                                      std::move(reclaimed));
 }
 
 }  // namespace driftlock::cluster

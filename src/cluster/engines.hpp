@@ -48,7 +48,8 @@ class Engines {
   [[nodiscard]] bool has_work() const { return sweeps() || asks(); }
   void work();
   // A task that lists every holder in that lcore's moving slots.
-  [[nodiscard]] std::unique_ptr<HolderTask> list_holders(std::uint16_t lcore) const;
+  [[nodiscard]] std::unique_ptr<HolderTask> list_holders(
+      std::uint16_t lcore, std::vector<std::uint16_t> reclaimed) const;
 
  private:
   [[nodiscard]] bool sweeps() const;

@@ -44,7 +44,7 @@ std::optional<MoveOrder> Moves::find_due(const SlotMap& map, const NodeRecord& s
       self.state == NodeState::kDraining || (options_.rebalance && may_balance && settled);
   if (moves.empty() && !members_.empty() && balances) moves = placement_.balancing(map, members_);
   std::erase_if(moves, is_not_mine);
-  // A slot that is still being reclaimed goes last, if at all: its holders are not known yet.
+  // A slot that is still being reclaimed goes last, if at all: its holders may not be known yet.
   const auto is_reclaimed = [&](const SlotMove& move) {
     return now.tai.earliest <= map.slots[move.slot].fresh_after_tai_ns();
   };
@@ -52,7 +52,7 @@ std::optional<MoveOrder> Moves::find_due(const SlotMap& map, const NodeRecord& s
   if (!by_reclaim) std::erase_if(moves, is_reclaimed);
   if (moves.empty()) return std::nullopt;
   MoveOrder order = first_order(map, moves, options_.move_slots_max);
-  order.has_unknown_holders = by_reclaim;
+  order.may_be_reclaimed = by_reclaim;
   return order;
 }
 

@@ -20,7 +20,7 @@ struct MoveOrder {
   OwnerEndpoint from;
   OwnerEndpoint to;
   std::vector<std::uint16_t> slots;
-  bool has_unknown_holders = false;  // so no list of holders is complete
+  bool may_be_reclaimed = false;  // so the list of holders may be incomplete
 };
 
 // How a hand-over has ended. If the locks could not be sent, their holders reclaim them, and

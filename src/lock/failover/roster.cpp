@@ -155,6 +155,7 @@ void Roster::follow(const Duties* before, const Duties& after) {
     const bool served = duty.state != DutyState::kForeign;
     const bool kept = served && before != nullptr && before->slots[slot].epoch == duty.epoch;
     if (!kept) candidates_.slots.reset(slot);
+    if (!kept && served && duty.handed_over) hurry();
     unsettled_[slot] = served && !candidates_.slots[slot];
   }
   listed_.slots &= candidates_.slots;

@@ -209,7 +209,7 @@ CLUSTER_MUTATIONS = [
     ("clocks-not-compared", "a node that has rebooted reads deadlines by its time of day", [
         ("src/cluster/steady_time.hpp", "return lead_.most(", "return MUTANT ? -slowest_ns_ : lead_.most(")]),
     ("unknown-holders-handed-over", "a slot whose holders are not known yet moves as if they were", [
-        ("src/cluster/member/moves.cpp", "holders = by_reclaim", "holders = !MUTANT && by_reclaim")]),
+        ("src/cluster/member/moves.cpp", "reclaimed = by_reclaim", "reclaimed = !MUTANT && by_reclaim")]),
     ("past-not-dated-anew", "a node that finds its clock ahead keeps the deadlines that it has read before", [
         (JOIN, "  date_past(now);", "  if (!MUTANT) date_past(now);")]),
     ("other-coordinator-joined", "a node takes another coordinator for a restored one, though its peers renew", [

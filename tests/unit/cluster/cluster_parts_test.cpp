@@ -155,10 +155,10 @@ TEST(Moves, ASlotWithUnknownHoldersMovesLastAndOnlyIfItMust) {
   const NodeRecord self{.id = 1, .name = "n1"};
   moves.want(0, {2, 0});
   moves.want(1, {2, 0});
-  EXPECT_FALSE(moves.find_due(map, self, false, at(3000), true).value().has_unknown_holders);
+  EXPECT_FALSE(moves.find_due(map, self, false, at(3000), true).value().may_be_reclaimed);
   map.slots[1].owner = {2, 0};
   EXPECT_FALSE(moves.find_due(map, self, false, at(3000)));
-  EXPECT_TRUE(moves.find_due(map, self, false, at(3000), true).value().has_unknown_holders);
+  EXPECT_TRUE(moves.find_due(map, self, false, at(3000), true).value().may_be_reclaimed);
 }
 
 TEST(Moves, GiversBeginOneAfterTheOtherOnceTheMapIsStill) {
