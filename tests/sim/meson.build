@@ -47,6 +47,15 @@ foreach name, options : {
   'grant_repeated_after_its_move': '--seed 9300001 --nodes 3 --faults all --advances --kept-locks',
   'second_take_over_after_a_step': '--seed 5100028 --nodes 3 --survive',
   'survivor_is_replaced_in_turn': '--seed 233 --nodes 3 --survive',
+  'suspect_node_is_cut_off': '--seed 27030834 --nodes 3 --survive',
+  'client_closes_as_its_node_dies': '--seed 27030008 --nodes 3 --survive',
+  'stalled_successor_hands_over': '--seed 27030057 --nodes 3 --compare',
+  'receiver_fails_after_a_hand_over': '--seed 27030036 --nodes 3 --compare',
+  'release_crosses_a_restart': '--seed 27031163 --nodes 3 --compare',
+  'clock_goes_wrong_after_a_death': '--seed 27031416 --nodes 3 --compare',
+  'slot_comes_back_unseen': '--seed 27033744 --nodes 3 --compare',
+  'kept_longer_after_a_wide_bound': '--seed 27040144 --nodes 3 --faults all --kept-locks --advances',
+  'late_reclaim_of_an_older_session': '--seed 27040344 --nodes 3 --faults all --kept-locks --advances',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')

@@ -37,7 +37,7 @@ void Ownership::turned(std::uint32_t node, Nanoseconds promised_tai_ns) {
   for (auto& [number, slot] : slots_) {
     const SlotDuty& duty = view.duties->slots[number];
     if (duty.state == DutyState::kForeign) continue;
-    if (duty.epoch > slot.newest_epoch) slot.owners[duty.epoch] = node;
+    if (duty.epoch > slot.newest_epoch) slot.owners[duty.epoch] = {node, view.monitor->restarts()};
     if (promised_tai_ns != kLongAgo) {
       const auto [promised, fresh] = slot.promised_tai.try_emplace(duty.epoch, promised_tai_ns);
       if (!fresh) promised->second = std::max(promised->second, promised_tai_ns);
@@ -85,10 +85,13 @@ void Ownership::granted(std::uint32_t node, std::uint32_t key, std::uint64_t tok
     events_.violate("token", what + ", which k" + std::to_string(given->second) + " has had");
   if (duty.handed_over) return;  // its holders are known: the oracle of beliefs judges
   const auto own = slot.owners.lower_bound(epoch);
-  const std::uint32_t former = own == slot.owners.begin() ? node : std::prev(own)->second;
+  const Owner* const former = own == slot.owners.begin() ? nullptr : &std::prev(own)->second;
+  // The slot may have come back from a node that never saw it. A restart loses the roster.
+  const bool has_roster = has_standbys_ && former != nullptr &&
+                          (former->node != node || former->restarts == view.monitor->restarts());
   for (const auto& [before, promised_tai_ns] : slot.promised_tai) {
     if (before >= epoch || events_.true_tai() > promised_tai_ns) continue;
-    if (has_standbys_ && former != node) return check_holders(what, key, former, view);
+    if (has_roster) return check_holders(what, key, former->node, view);
     events_.violate("horizon", what + " while epoch " + std::to_string(before) +
                                    " has promised leases until " + in_seconds(promised_tai_ns));
   }
@@ -98,7 +101,8 @@ void Ownership::granted(std::uint32_t node, std::uint32_t key, std::uint64_t tok
 // a lock that is granted before its lease and lock delay are over.
 void Ownership::check_holders(const std::string& grant, std::uint32_t key, std::uint32_t former,
                               const NodeView& view) {
-  for (const Monitor::Holder& holder : look_(former, false).monitor->last_holders(key)) {
+  const Monitor* const monitor = look_(former, false).monitor;
+  for (const Monitor::Holder& holder : monitor->last_holders(key, monitor == view.monitor)) {
     if (events_.true_tai() > holder.until_tai_ns) continue;
     if (view.monitor->has_reclaimed_all(holder.client_life)) continue;
     events_.violate("horizon", grant + " while a silent client of " + node_name(former) +

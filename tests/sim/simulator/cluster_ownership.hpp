@@ -40,10 +40,14 @@ class Ownership {
   }
 
  private:
+  struct Owner {
+    std::uint32_t node = 0;
+    std::uint32_t restarts = 0;
+  };
   struct Slot {
     std::uint32_t newest_epoch = 0;                     // served
     std::map<std::uint32_t, Nanoseconds> promised_tai;  // by epoch
-    std::map<std::uint32_t, std::uint32_t> owners;      // likewise
+    std::map<std::uint32_t, Owner> owners;              // likewise
   };
 
   void check_slot(std::uint32_t node, std::uint16_t number, const NodeView& view);

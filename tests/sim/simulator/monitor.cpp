@@ -38,6 +38,7 @@ Monitor::Key& Monitor::key_of(std::span<const std::uint8_t> name, std::uint16_t 
 }
 
 void Monitor::restarted() {
+  ++restarts_;
   forget([](std::uint32_t) { return Tenure::kOver; });
   asked_.clear();
   lives_.clear();
@@ -83,10 +84,10 @@ std::vector<Monitor::Holder> Monitor::holders_of(const Key& key) const {
   return holders;
 }
 
-std::vector<Monitor::Holder> Monitor::last_holders(std::uint32_t number) const {
+std::vector<Monitor::Holder> Monitor::last_holders(std::uint32_t number, bool is_back) const {
   for (const auto& [name, key] : keys_) {
     if (key.name != key_name(number)) continue;
-    return key.stakes.empty() ? key.former_holders : holders_of(key);
+    return is_back || key.stakes.empty() ? key.former_holders : holders_of(key);
   }
   return {};
 }
@@ -186,8 +187,11 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
     return;
   }
   const auto open = wire::load<wire::OpenReply>(wire::record(reply.data(), 0));
-  if (open.op == Op::kWitness)
+  if (open.op == Op::kWitness) {
+    const auto said = wire::load<wire::WitnessRecord>(wire::record(request.data(), 0));
+    if (said.has_closed != 0) return see_reclaimed_all(said.client_life);
     return see_witness(wire::load<wire::WitnessRecord>(wire::record(reply.data(), 0)));
+  }
   const bool opens = open.op == Op::kOpen;
   if (opens) {
     see_open(request, reply);

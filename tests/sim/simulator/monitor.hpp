@@ -65,7 +65,9 @@ class Monitor {
     std::uint64_t client_life = 0;
     Nanoseconds until_tai_ns = kLongAgo;  // lease and lock delay
   };
-  [[nodiscard]] std::vector<Holder> last_holders(std::uint32_t key) const;
+  // `is_back`: the node has lost the slot and got it again; those before the loss are meant.
+  [[nodiscard]] std::vector<Holder> last_holders(std::uint32_t key, bool is_back) const;
+  [[nodiscard]] std::uint32_t restarts() const { return restarts_; }
   // A single node has crashed. The holder counts until that true time, or until its client says
   // that it has reclaimed all, or is gone.
   void was_held(const LockKey& name, const Holder& holder) {
@@ -188,10 +190,11 @@ class Monitor {
   Grants grants_ = [](std::uint32_t, std::uint64_t) {};
   TakenOver taken_over_ = [](const std::string&, std::uint64_t) {};
   TakenOver revoked_ = [](const std::string&, std::uint64_t) {};
-  std::vector<Granted> granted_;           // in this turn
-  std::set<std::uint64_t> advances_;       // tokens of grants in advance
-  std::set<std::uint64_t> revoked_now_;    // tokens taken away in this turn, before or after
-  std::set<std::uint64_t> gives_way_;      // sessions
+  std::vector<Granted> granted_;         // in this turn
+  std::set<std::uint64_t> advances_;     // tokens of grants in advance
+  std::set<std::uint64_t> revoked_now_;  // tokens taken away in this turn, before or after
+  std::set<std::uint64_t> gives_way_;    // sessions
+  std::uint32_t restarts_ = 0;
   std::set<std::uint64_t> reclaimed_all_;  // clients' lives
   Nanoseconds tries_excused_until_ns_ = kLongAgo;
   std::uint64_t arrivals_ = 0;

@@ -28,9 +28,8 @@ Nanoseconds longest_wait(const std::vector<Fault>& faults) {
   for (const Fault& fault : faults) {
     if (fault.kind == FaultKind::kStoreSlow) wait_ns += 3 * static_cast<Nanoseconds>(fault.size);
     // The nodes lose their clocks one after the other, within a third of the fault. Slots may be
-    // taken over from each of them, and the term counts from the last take-over.
-    if (fault.kind == FaultKind::kSourceStep)
-      wait_ns += (fault.until_ns - fault.from_ns) / 3 + kDefaultTermNs;
+    // taken over from each of them.
+    if (fault.kind == FaultKind::kSourceStep) wait_ns += (fault.until_ns - fault.from_ns) / 3;
     // A node that has never read of its new slots has listed no holders of them for its standbys.
     const bool is_cut = fault.kind == FaultKind::kStoreCut || fault.kind == FaultKind::kStoreOneWay;
     if (is_cut && &fault != &faults.back()) wait_ns += kDefaultTermNs;
