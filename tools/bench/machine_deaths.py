@@ -15,7 +15,7 @@ import signal
 import statistics
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from markdown_tables import table
@@ -72,10 +72,11 @@ class Lab:
     @contextlib.contextmanager
     def cut(self, machine: Any) -> Iterator[str]:
         def change_rules(action: str) -> None:
-            for other in (each for each in self.machines if each is not machine):
-                for here, there in (machine, other), (other, machine):
-                    here.run("sh", "-ec", "".join(f"/bin/ip rule {action} to {there.address} {side} {port} blackhole\n"
-                                                  for side in ("sport", "dport") for port in PEER_PORTS))
+            others = [each for each in self.machines if each is not machine]
+            for here, beyond in (machine, others), *((each, [machine]) for each in others):
+                rules = "".join(f"rule {action} to {there.address} {side} {port} blackhole\n"
+                                for there in beyond for side in ("sport", "dport") for port in PEER_PORTS)
+                here.run("sh", "-ec", f"echo '{rules}' | /bin/ip -batch -")
         change_rules("add")
         yield "a machine is cut off from the others, but not from clients"
         change_rules("delete")
@@ -94,9 +95,10 @@ def measure(service: Any, incident: Callable[[Lab, Any], contextlib.AbstractCont
         print(f"{row}: {rows[row][-1][0]:.3f} s", file=sys.stderr, flush=True)
     if len(rows) > 1:
         rows["all"] = [each for waits in rows.values() for each in waits]
+    figures: list[Callable[[Sequence[float]], float]] = [statistics.median, max]
     print(table(["failure", "times", "driftlock: median, ms", "worst", "etcd's lock: median", "worst"],
                 [[row, str(len(waits)), *(f"{1e3 * figure(service):,.0f}" for service in zip(*waits, strict=True)
-                                          for figure in (statistics.median, max))] for row, waits in rows.items()]))
+                                          for figure in figures)] for row, waits in rows.items()]))
 
 
 def case_deaths(service: Any) -> None:
