@@ -40,7 +40,9 @@ void SimGossip::started(std::uint32_t id) {
   options.gossip.key = plan_.key;
   options.gossip.interval_ns = plan_.interval_ns;
   options.gossip.exchanges = 1;
-  options.gossip.seed = plan_.seed + node_.epoch();
+  // As in the daemon, no two lives have the same nonces, even if a lost state repeats an epoch.
+  life_ = std::max(life_ + 1, node_.epoch());
+  options.gossip.seed = plan_.seed + life_;
   ensemble_.emplace(options, PeerList{}, LocalScale{.ticks_begin = node_.time().ticks()});
   arrivals_.clear();
   owns_ = covered_ = false;

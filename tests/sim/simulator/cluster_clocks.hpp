@@ -54,6 +54,7 @@ class SimGossip {
   Nanoseconds next_turn_ns_ = kNever;
   bool owns_ = false;
   bool covered_ = false;  // the margin holds against as many liars as there may be
+  std::uint32_t life_ = 0;
 };
 
 }  // namespace driftlock::sim
