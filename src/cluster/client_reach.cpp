@@ -103,9 +103,16 @@ Credit ReportingHosts::judge(std::span<const Report> reports, Nanoseconds answer
     Host& host = hosts_[report.host];
     if (!is_within(host.last_ns, kGapNs, now_ns)) host.since_ns = now_ns;
     host.last_ns = now_ns;
+    if (host.first_answer_ns < host.since_ns) host.first_answer_ns = answered_ns;
     // An answer soon after the first report may precede a fault of the node. A report soon after
     // an answer may be the last of a fault that is over.
-    if (answered_ns >= host.since_ns + kReportLastsNs && now_ns - answered_ns >= kUnheardNs) {
+    const bool is_between =
+        answered_ns >= host.since_ns + kReportLastsNs && now_ns - answered_ns >= kUnheardNs;
+    // But the reporting client would have heard that first answer too.
+    const bool has_missed_it = host.first_answer_ns >= host.since_ns &&
+                               report.answered_ns < host.since_ns &&
+                               now_ns - host.first_answer_ns >= kReportLastsNs;
+    if (is_between || has_missed_it) {
       host.refuted_ns = answered_ns;
       // Each client that hears the node answers in every check.
       host.deaf_since_ns = std::max(host.since_ns + kUnheardNs, answered_ns - kBetweenChecksNs);

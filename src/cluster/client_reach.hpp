@@ -97,6 +97,7 @@ class ReportingHosts {
   struct Host {
     Nanoseconds since_ns = kLongAgo;  // the first of its reports without a gap
     Nanoseconds last_ns = kLongAgo;
+    Nanoseconds first_answer_ns = kLongAgo;  // of any client, once it is not before since_ns
     Nanoseconds refuted_ns = kLongAgo;
     Nanoseconds deaf_since_ns = kLongAgo;  // a client that heard the node later is not refuted
   };

@@ -29,8 +29,8 @@ MUTATIONS = {
         "python": ("core/call.py", "return changes_a_hold and", "return False and"),
         "go": ("core_call.go", "if changesAHold &&", "if false && changesAHold &&")}),
     "complete-too-early": (None, {
-        "python": ("core/core.py", "self._successors or self._holds.loose", "self._successors"),
-        "go": ("core.go", "loose.size() > 0", "loose.size() < 0")}),
+        "python": ("core/core.py", "if self._holds.loose:", "if False:"),
+        "go": ("core.go", "if c.locking.holds.loose.size() > 0", "if false")}),
     "divided-group-believed": (None, {
         "python": ("core/operations.py", " or call.is_cancelled", ""),
         "go": ("core_operations.go", " || a.call.isCancelled", "")}),

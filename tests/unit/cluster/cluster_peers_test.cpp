@@ -180,6 +180,14 @@ TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
   }
 }
 
+TEST(ClientReach, AHostThatReportsOnlyNowAndThenIsRefutedToo) {
+  ReportedNode node;
+  node.run_for(700 * kMillisecond, {70}, 90);
+  node.run_for(3 * kSecond, {}, 90);
+  node.run_for(2 * kSecond, {70}, 0);
+  EXPECT_FALSE(node.has_yielded());
+}
+
 TEST(ClientReach, ARefutedHostDoesNotRepeatTheReportOfAClientThatHasPaused) {
   for (const std::uint32_t healthy : {90U, 79U}) {
     ReportedNode node;

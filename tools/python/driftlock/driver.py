@@ -224,7 +224,8 @@ class Driver:
 
     def trouble(self) -> str:
         """For people: which node does not answer, and why."""
-        links = sorted(list(self.core.router.links.values()), key=lambda link: (not link.refusal, link.silent_from()))
+        links = sorted(list(self.core.router.links.values()), key=lambda link: (
+            not link.refusal, link.silent_from(), link.answers(), -link.needed_until_ns))
         if not links:
             return "no node was asked yet"
         node, refusal, path = text_of(links[0].address), links[0].refusal, self._paths.get(links[0].address)
