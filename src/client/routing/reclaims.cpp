@@ -180,7 +180,12 @@ void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
   moved_ = true;
   const Standing standing = lock.view->standing(now.local_ns);
   if (standing == Standing::kLost) {
-    if (options_.may_resume()) abandon_hold(lock, now);
+    if (lock.view->limit().was_seen_passed()) {  // its lease may go on, in the same session
+      abandon_hold(lock, now,
+                   std::min(options_.lock_delay_ms, wire::kLockDelayMsMax) * kMillisecond);
+    } else if (options_.may_resume()) {
+      abandon_hold(lock, now);
+    }
     return tell_lost(lock.token);
   }
   if (standing == Standing::kSuspended) tell_suspended(lock.token);
@@ -199,7 +204,7 @@ void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
 }
 
 // Where no owner is known nobody can be told: its lease's end is then the lock's.
-void Reclaims::abandon_hold(const MovingLock& lock, const LocalTime& now) {
+void Reclaims::abandon_hold(const MovingLock& lock, const LocalTime& now, Nanoseconds delay_ns) {
   const Endpoint owner = owner_of(lock);
   if (router_.is_closing() || owner.udp_port == 0) return;
   // Taken once more, unheard, while it was held: the new owner counts it once.
@@ -210,8 +215,8 @@ void Reclaims::abandon_hold(const MovingLock& lock, const LocalTime& now) {
   if (held && locks_moving() != 0) undecided_.push_back(lock);  // it may be lost on its way
   if (held) return;
   Link& link = router_.reach(owner, now);
-  link.touch().release_unwanted(name_in(lock.record), lock.token, lock.asked_before ? kNobodyNs : 0,
-                                now);
+  link.touch().release_unwanted(name_in(lock.record), lock.token,
+                                lock.asked_before ? std::max(kNobodyNs, delay_ns) : delay_ns, now);
 }
 
 // Call before the locks move to their owners in the new map.

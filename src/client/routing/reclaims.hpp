@@ -61,7 +61,7 @@ class Reclaims {
   [[nodiscard]] bool is_current(const Link& link, std::uint32_t slot, std::uint64_t token,
                                 std::uint32_t map_version) const;
   void rehome(const MovingLock& lock, const LocalTime& now);
-  void abandon_hold(const MovingLock& lock, const LocalTime& now);
+  void abandon_hold(const MovingLock& lock, const LocalTime& now, Nanoseconds delay_ns = 0);
   void check_suspended(const LocalTime& now);
   void tell_suspended(std::uint64_t token);
   [[nodiscard]] Endpoint owner_of(const MovingLock& lock);
