@@ -95,6 +95,7 @@ bool Admission::listens(const ClockReading& now) const {
 
 // After a crash, the standbys know who may hold locks in this node's slots, and this node does not.
 // It would have to wait for all leases, so it leaves the slots to a failover if one is due soon.
+// A new record would void the copies of the roster, so it also waits if the slots have just gone.
 bool Admission::awaits_take_over(const ClockReading& now) const {
   const std::optional<NodeRecord>& before = joining_.predecessor();
   // Promises carry a lease past the written one, until the next renewal.
@@ -104,8 +105,8 @@ bool Admission::awaits_take_over(const ClockReading& now) const {
   const auto may_run = [&](const auto& each) {
     return each.second.mod_revision != 0 && now.tai.earliest <= runs_until(each.second.record);
   };
-  if (!options_.has_standbys || !before || map_.count_of(self_.id) == 0 ||
-      past_.restore_is_waited_out || std::ranges::none_of(peers_, may_run))
+  if (!options_.has_standbys || !before || past_.restore_is_waited_out ||
+      std::ranges::none_of(peers_, may_run))
     return false;
   const Nanoseconds crashed_by_ns = std::min(joining_.read_at(), runs_until(*before));
   const Nanoseconds failover_ns = 2 * options_.ownership_ns + 3 * requests_.round_trip();

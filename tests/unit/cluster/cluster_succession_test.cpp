@@ -169,7 +169,8 @@ class Restart : public ::testing::Test {
 
 TEST_F(Restart, ANodeThatHasCrashedLeavesItsSlotsToItsStandbys) {
   world_.start(0);
-  ASSERT_TRUE(joins_within(2 * world_.options.ownership_ns));
+  ASSERT_FALSE(joins_within(3 * world_.options.ownership_ns / 2));
+  ASSERT_TRUE(joins_within(world_.options.ownership_ns));
   EXPECT_EQ(world_.member(0).map().count_of(1), 0U);
 }
 
