@@ -78,7 +78,7 @@ void Adjustment::look(const SkewEvidence& evidence, bool owns, Nanoseconds local
     case Stage::kNormal:
       return;
     case Stage::kSuspect:
-      if (calm) {
+      if (calm || evidence.is_cleared) {
         guard_ns_ = 0;
         go(Stage::kNormal, evidence, local_ns);
         reason_ = Reason::kNone;

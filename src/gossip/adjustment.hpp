@@ -41,8 +41,9 @@ struct AdjustmentOptions {
 
 // The result of one comparison with the other clocks.
 struct SkewEvidence {
-  bool alone = false;   // no other clock is heard that it could be compared with
-  bool enough = false;  // the agreeing peers outnumber the tolerated faults
+  bool alone = false;       // no other clock is heard that it could be compared with
+  bool is_cleared = false;  // the only other node has found its own clock wrong
+  bool enough = false;      // the agreeing peers outnumber the tolerated faults
   // Own hard bound misses the peers' common interval, or the only peer's bound.
   bool outside = false;
   bool improbable = false;       // own estimate is further off than its stated error

@@ -152,6 +152,8 @@ SkewEvidence ClockEnsemble::weigh(const ClientClocks& clients) const {
     evidence.offset_ns = alleged[fused.faulty_allowed];
   }
   evidence.alone = fused.voters < 2 || fused.verdicts[0] == SourceVerdict::kSilent;
+  evidence.is_cleared =
+      fused.faulty_allowed == 0 && sources.size() == 2 && sources[1].is_known_wrong;
   if (evidence.alone) return evidence;
   if (!fused.valid) {
     evidence.outside = fused.faulty_allowed == 0 || fused.voters > 2 * fused.faulty_allowed;
