@@ -56,6 +56,9 @@ foreach name, options : {
   'slot_comes_back_unseen': '--seed 27033744 --nodes 3 --compare',
   'kept_longer_after_a_wide_bound': '--seed 27040144 --nodes 3 --faults all --kept-locks --advances',
   'late_reclaim_of_an_older_session': '--seed 27040344 --nodes 3 --faults all --kept-locks --advances',
+  'restart_just_after_the_take_over': '--seed 27103625 --nodes 3 --compare',
+  'accuser_was_wrong_itself': '--seed 27103656 --nodes 3 --compare',
+  'overlong_hold_seems_to_move': '--seed 104 --nodes 2 --faults move,reorder --often 20',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')

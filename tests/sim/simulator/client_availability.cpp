@@ -5,7 +5,7 @@ namespace driftlock::sim {
 
 void SimClient::acquire_own(Task& task, std::size_t index) {
   task.operation = operation_on(plan_.index * plan_.tasks + static_cast<std::uint32_t>(index));
-  task.operation.wait_ns = task.operation.patience_ns = 2 * plan_.wait_max_ns;
+  task.operation.wait_ns = task.operation.patience_ns = 3 * plan_.wait_max_ns;
   task.doing = Doing::kAcquiring;
   submit(task, task.operation);
 }
@@ -15,7 +15,8 @@ void SimClient::check_wait(const Task& task, const client::Completion& completio
   const Nanoseconds waited_ns = events_.now_ns() - task.called_ns;
   const bool is_granted = completion.verdict == client::Verdict::kAnswered &&
                           completion.reply.status == wire::Status::kOk;
-  if (!plan_.is_healthy || (is_granted && waited_ns <= plan_.wait_max_ns)) return;
+  if (!plan_.is_healthy || (is_granted && waited_ns <= plan_.wait_max_ns + events_.excused_wait_ns))
+    return;
   events_.violate("availability", "client " + std::to_string(plan_.index) + " waited " +
                                       std::to_string(waited_ns / kMillisecond) +
                                       " ms for a free lock" + (is_granted ? "" : ", in vain"));

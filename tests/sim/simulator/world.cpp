@@ -34,11 +34,6 @@ Nanoseconds longest_wait(const std::vector<Fault>& faults) {
     const bool is_cut = fault.kind == FaultKind::kStoreCut || fault.kind == FaultKind::kStoreOneWay;
     if (is_cut && &fault != &faults.back()) wait_ns += kDefaultTermNs;
   }
-  // A node that fails just after it got the slots of a wrong clock has not listed their holders.
-  if (faults.size() == 2 && faults[0].kind == FaultKind::kNodeLies &&
-      faults[1].from_ns < faults[0].from_ns + 2 * kSecond) {
-    wait_ns += kDefaultTermNs;
-  }
   // A client notices a lost path with its next renewal, and the node refutes its reports a second
   // later. If all other clients pause before that, the node takes its own link for cut. It yields,
   // and its successors wait for that one client's lease.
