@@ -180,6 +180,9 @@ void StoreView::take_map(const SlotMap& map, std::int64_t revision, Nanoseconds 
   ++map_changes_;
   revisions_.map = revision;
   past_.highest_epoch = std::max(past_.highest_epoch, map_.highest_epoch());
+  // The service runs, so its clients follow these versions. A jump at a take-over would look like
+  // a missed map to the standbys, and void their rosters.
+  if (context_.phase == MemberPhase::kMember) past_.least_version = 0;
   // It counts on from all that was known. Until this node has joined, one of the same version may
   // be another map than its clients know by that.
   if (map_.version >= past_.map_version + (context_.phase == MemberPhase::kMember ? 0 : 1))
