@@ -5,12 +5,14 @@ usage: [ROUNDS=30] machine_deaths.py DRIFTLOCKD DRIFTLOCK [deaths | restarts | c
 
 Three machines in namespaces each run a node, a member of the cluster's own etcd, and a busy client, all with default
 settings. A figure is the longest time that an acquire and its release took at a client of the other two machines.
+Every third failure strikes the machine of etcd's leader.
 """
 
 import collections
 import contextlib
 import importlib
 import os
+import random
 import signal
 import statistics
 import sys
@@ -40,6 +42,9 @@ class Lab:
             machine.address, servers, self.service.folder / "made/client/client.key")))
         client.wait_for("running")
         return client
+
+    def choose(self, leader: bool) -> Any:
+        return random.choice([each for each in self.machines if each.leads() == leader])
 
     def longest_waits(self, failing: Any) -> list[float]:
         """Of driftlock and of etcd, since the last call."""
@@ -87,7 +92,7 @@ def measure(service: Any, incident: Callable[[Lab, Any], contextlib.AbstractCont
     for turn in range(ROUNDS):
         machines.settle(lab.machines)
         time.sleep(SETTLING_S)
-        failing = lab.machines[turn % len(lab.machines)]
+        failing = lab.choose(leader=turn % len(lab.machines) == 0)
         lab.longest_waits(failing)
         with incident(lab, failing) as row:
             time.sleep(WATCHED_S)
