@@ -21,7 +21,9 @@ void TokenFloor::follow(const SlotMap& map, SteadyInstant seen) {
   }
   // With a whole round of lanes ahead, every new owner can grant at once.
   const std::uint64_t end = map.first_token + 2 * TokenCounter::kRound;
-  if (end > pace_.end_at(seen)) pace_ = {end, seen};
+  // `seen` is a bound's latest time, which falls if the bound narrows. The end must not fall too.
+  const std::uint64_t reached = pace_.end_at(seen);
+  pace_ = end > reached ? TokenPace{end, seen} : TokenPace{reached, std::max(seen, pace_.at)};
 }
 
 void TokenFloor::outlast(const NodeRecord& owner, SteadyInstant now) {

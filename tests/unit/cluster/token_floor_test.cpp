@@ -41,6 +41,13 @@ TEST_F(TokenFloorTest, MovesCostNoTimeOfTokens) {
   }
 }
 
+TEST_F(TokenFloorTest, ABoundThatNarrowsLowersNoToken) {
+  ASSERT_EQ(move(kToday + 5), kClock);
+  map_.first_token = kClock + kSecond / 4;  // another node's map, seen with a wide bound
+  floor_.follow(map_, {kNowNs + kSecond});
+  EXPECT_GT(move(kToday + 6, kNowNs + kSecond / 10), kClock + kSecond / 4);
+}
+
 TEST_F(TokenFloorTest, AClockThatIsBehindLowersNoToken) {
   ASSERT_EQ(move(kToday + 5), kClock);
   EXPECT_GT(move(kToday + 6, kNowNs - 10 * kSecond), kClock);
