@@ -47,9 +47,10 @@ void Ownership::turned(std::uint32_t node, Nanoseconds promised_tai_ns) {
   }
 }
 
-// A node that fails just after a hand-over has had no time to tell its standbys of the holders.
+// A node that fails just after a hand-over has had no time to tell its standbys whose the holds
+// are.
 void Ownership::follow_tenure(Tenure& tenure, const SlotDuty& duty, bool is_served) {
-  constexpr Nanoseconds kListingNs = 50 * kMillisecond;
+  constexpr Nanoseconds kListingNs = 200 * kMillisecond;  // two scans of its roster
   constexpr Nanoseconds kDefaultTermNs = 5 * kSecond;
   if (duty.epoch > tenure.epoch) {
     if (tenure.was_handed_over && !duty.handed_over && tenure.served_ns < kListingNs)
