@@ -29,7 +29,7 @@ class RosterSender {
   [[nodiscard]] std::vector<RosterUpdate> step(const ClockReading& now);
   // TAI (`middle`) at which step() is wanted at the latest.
   [[nodiscard]] Nanoseconds wake_at() const { return wake_at_ns_; }
-  // What the standbys are told.
+  // The roster as this node sends it to its standbys.
   [[nodiscard]] WholeRoster whole() const;
 
   // For display: the number of nodes with a valid copy.
