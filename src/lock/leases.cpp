@@ -9,6 +9,13 @@ std::uint32_t Leases::term_us(Nanoseconds asked_ns) const {
       std::clamp<Nanoseconds>((term_ns + kMicrosecond - 1) / kMicrosecond, 1, kMost));
 }
 
+bool Leases::can_begin(const wire::OpenRequest& request, const ClockReading& now) const {
+  constexpr Nanoseconds kEnoughNs = 5 * kSecond;  // the fallback horizon is that far ahead
+  const Nanoseconds asked_ns = request.term_ns == 0 ? kNever : Nanoseconds{request.term_ns};
+  const Nanoseconds term_ns = std::min({asked_ns, options_.term_default_ns, kEnoughNs});
+  return horizon() >= saturating_add(now.tai.latest, term_ns / 2);
+}
+
 void Leases::begin(std::uint32_t index, Session& session, const wire::OpenRequest& request,
                    const ClockReading& now) {
   LeaseTerms& terms = terms_[index];

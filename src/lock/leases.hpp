@@ -61,6 +61,9 @@ class Leases {
   // See LeaseClock.
   [[nodiscard]] Nanoseconds steady(Nanoseconds tai_ns) const { return clock_.steady(tai_ns); }
 
+  // Whether the horizon allows a useful first lease. After a pause of the node or of its clock, the
+  // horizon is behind for a moment, and a lock would be in jeopardy as soon as it is granted.
+  [[nodiscard]] bool can_begin(const wire::OpenRequest& request, const ClockReading& now) const;
   void begin(std::uint32_t index, Session& session, const wire::OpenRequest& request,
              const ClockReading& now);
   // The client asks for another term; 0: as it was.

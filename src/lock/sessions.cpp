@@ -43,8 +43,8 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     reply.status = Status::kClockLost;
     return reply;
   }
-  if (!authority_.ownership.can_promise(context.now)) {
-    // This lease, and that of any retry, would end before it begins.
+  if (!authority_.ownership.can_promise(context.now) ||
+      !authority_.leases.can_begin(request, context.now)) {
     reply.status = Status::kNotReady;
     return reply;
   }

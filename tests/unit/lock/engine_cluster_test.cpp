@@ -124,7 +124,14 @@ TEST_F(ClusterEngine, NoSessionIsOpenedThatCouldNotBeKept) {
   node_->set_serve_until(now_ns_ + kSecond);
   node_->set_lease_horizon(now_ns_);
   EXPECT_EQ(open_raw(request).status, Status::kNotReady);
-  node_->set_lease_horizon(now_ns_ + kSecond);
+  // The horizon has fallen behind, as after a pause. Only a short term still fits.
+  node_->set_lease_horizon(now_ns_ + 300 * kMillisecond);
+  EXPECT_EQ(open_raw(request).status, Status::kNotReady);
+  request.term_ns = 200 * kMillisecond;
+  EXPECT_EQ(open_raw(request).status, Status::kCookie);
+  request.term_ns = 60 * kSecond;
+  EXPECT_EQ(open_raw(request).status, Status::kNotReady);
+  node_->set_lease_horizon(now_ns_ + 5 * kSecond);
   EXPECT_EQ(open_raw(request).status, Status::kCookie);
 }
 

@@ -260,12 +260,12 @@ TEST_F(EngineRestart, SharedHoldersAllReclaim) {
 }
 
 TEST_F(EngineRestart, TheHorizonGoesBackWithTheClock) {
-  node_->set_lease_horizon(now_ns_ + 2 * kSecond);
+  node_->set_lease_horizon(now_ns_ + 3 * kSecond);
   Client a = open(60 * kSecond);
   now_ns_ -= 3 * kSecond;
   jumped_ahead_ns_ -= 3 * kSecond;
   pass(kSecond);
-  EXPECT_LT(renew(a).lease_end_ns, now_ns_ + 2 * kSecond);
+  EXPECT_LT(renew(a).lease_end_ns, now_ns_ + 3 * kSecond);
 }
 
 TEST_F(EngineRestart, AStepAfterTheLastTurnShortensNoRecordedLease) {
@@ -278,9 +278,9 @@ TEST_F(EngineRestart, AStepAfterTheLastTurnShortensNoRecordedLease) {
 }
 
 TEST_F(EngineRestart, NoLeaseEndIsPromisedPastTheHorizon) {
-  node_->set_lease_horizon(now_ns_ + 2 * kSecond);
+  node_->set_lease_horizon(now_ns_ + 3 * kSecond);
   Client a = open(60 * kSecond);
-  EXPECT_EQ(renew(a).lease_end_ns, now_ns_ + 2 * kSecond);
+  EXPECT_EQ(renew(a).lease_end_ns, now_ns_ + 3 * kSecond);
   node_->set_lease_horizon(now_ns_ + 120 * kSecond);
   EXPECT_GE(renew(a).lease_end_ns, now_ns_ + 60 * kSecond);
 }
