@@ -20,7 +20,8 @@ unit_modules = {
     'client': [
       ['client_advance', 'client_audit', 'client_backlog', 'client_parking',
        'client_cluster', 'client_copies', 'client_deferring', 'client_errors', 'client_flights',
-       'client_grace', 'client_lost_answers', 'client_moving_locks', 'client_opening', 'client_outbox',
+       'client_grace', 'client_lost_answers', 'client_moving_conversions', 'client_moving_locks',
+       'client_opening', 'client_outbox',
        'client_pacing', 'client_parts', 'client_passes', 'client_renewal', 'client_routes', 'client_sending',
        'client_session', 'client_wide', 'engine_who', 'lease_vectors'],
       [client_dep, datapath_dep, json_dep]],

@@ -43,8 +43,21 @@ void complete(Completion& completion, const Flight& done, const wire::Reply& rep
 void Locking::begin_session(bool reclaims, const LocalTime& now) {
   audit_.begin_session(session_.offers(wire::kTellsHolds));
   early_.begin_session();
+  return_lost_adoptions(now);
   if (reclaims) start_reclaims(now);
   if (!reclaims || reclaiming_ == 0) lease_.renew_view();
+}
+
+// A lease may end while the session opens. A restarted node cannot tell, and the reclaim would take
+// the permits of a semaphore's later holder.
+void Locking::return_lost_adoptions(const LocalTime& now) {
+  if (moves_.adopting() == 0) return;
+  const auto is_lost = [&](const wire::AcquireRequest&, std::uint64_t token) {
+    const HeldLock* held = held_.find(token);
+    return held != nullptr && held->adopting &&
+           held->view->standing(now.local_ns) == Standing::kLost;
+  };
+  for (MovingLock& lock : take_out(is_lost, now)) moves_.give_back(std::move(lock));
 }
 
 void Locking::start_reclaims(const LocalTime& now) {

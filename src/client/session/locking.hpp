@@ -83,6 +83,7 @@ class Locking {
   [[nodiscard]] HoldAudit& audit() { return audit_; }
 
  private:
+  void return_lost_adoptions(const LocalTime& now);
   void start_reclaims(const LocalTime& now);
   void note_grants(const Flight& flight, const wire::Reply& reply, Completion* told,
                    const LocalTime& now);

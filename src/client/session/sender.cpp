@@ -107,7 +107,8 @@ bool Sender::must_wait(const Submission& asked, const Flight& flight,
   // token that the conversion has replaced, and the lock would be lost.
   if (op == wire::Op::kConvert) {
     const HeldLock* named = held_.find(held_.newest(operation.token));
-    if (named != nullptr && !lease_.knows(named->reclaimed_under)) return true;
+    if (named != nullptr && !lease_.knows(std::max(named->granted_under, named->reclaimed_under)))
+      return true;
   }
   const bool passes = operation.own_hold && operation.passes_release;
   return (held_.any_early() && held_.confirms_first(operation)) ||
