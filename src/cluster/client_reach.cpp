@@ -15,6 +15,9 @@ constexpr Nanoseconds kUnheardNs = 200 * kMillisecond;
 constexpr Nanoseconds kReportLastsNs = 500 * kMillisecond;  // a client repeats it sooner
 constexpr Nanoseconds kPauseMinNs = 20 * kSecond;
 constexpr Nanoseconds kPauseMaxNs = 3600 * kSecond;
+constexpr Nanoseconds kGapNs = 2 * kSecond;  // between two series of reports from one host
+constexpr Nanoseconds kRefutedNs = 10 * kSecond;
+constexpr std::size_t kHostsMax = 4096;
 
 // False if the clock was set back.
 bool is_within(Nanoseconds since_ns, Nanoseconds span_ns, Nanoseconds now_ns) {
@@ -93,10 +96,7 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
 
 Credit ReportingHosts::judge(std::span<const Report> reports, Nanoseconds answered_ns,
                              Nanoseconds now_ns) {
-  constexpr Nanoseconds kGapNs = 2 * kSecond;
-  constexpr Nanoseconds kRefutedNs = 10 * kSecond;
   constexpr Nanoseconds kBetweenChecksNs = kWaryNs + kQuestionOutNs;
-  constexpr std::size_t kHostsMax = 4096;
   if (hosts_.size() >= kHostsMax) hosts_.clear();
   Credit credit = Credit::kRefuted;
   for (const Report& report : reports) {
@@ -122,6 +122,19 @@ Credit ReportingHosts::judge(std::span<const Report> reports, Nanoseconds answer
     if (!is_within(host.refuted_ns, kRefutedNs, now_ns)) credit = Credit::kFull;
   }
   return credit;
+}
+
+bool ReportRelay::passes_on(const Report& report, std::uint32_t map_version, Nanoseconds now_ns) {
+  if (std::exchange(map_version_, map_version) != map_version || hosts_.size() >= kHostsMax)
+    hosts_.clear();
+  Host& host = hosts_[report.host];
+  const bool is_same = host.node == report.node;
+  if (!is_same && is_within(host.blamed_ns, kRefutedNs, now_ns)) return false;
+  if (!is_same || !is_within(host.last_ns, kGapNs, now_ns)) host.since_ns = now_ns;
+  host.node = report.node;
+  host.last_ns = now_ns;
+  if (now_ns - host.since_ns >= kWaryNs) host.blamed_ns = now_ns;
+  return true;
 }
 
 }  // namespace driftlock::cluster

@@ -104,4 +104,27 @@ class ReportingHosts {
   std::map<std::uint64_t, Host> hosts_;
 };
 
+// ReportRelay: which reports about other nodes this node passes on. If a host has reported one node
+// for a while and that node has kept its slots, the fault is on the host's side. Its reports about
+// a second node are then dropped, because that node's clients may pause before it can refute them.
+class ReportRelay {
+ public:
+  struct Report {
+    std::uint64_t host = 0;
+    std::uint64_t node = 0;
+  };
+
+  [[nodiscard]] bool passes_on(const Report& report, std::uint32_t map_version, Nanoseconds now_ns);
+
+ private:
+  struct Host {
+    std::uint64_t node = 0;
+    Nanoseconds since_ns = kLongAgo;  // the first of its reports about `node` without a gap
+    Nanoseconds last_ns = kLongAgo;
+    Nanoseconds blamed_ns = kLongAgo;
+  };
+  std::uint32_t map_version_ = 0;
+  std::map<std::uint64_t, Host> hosts_;
+};
+
 }  // namespace driftlock::cluster

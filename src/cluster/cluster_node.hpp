@@ -154,6 +154,7 @@ class ClusterNode {
   PeerChannel channel_;
   ClientReach reach_;
   ReportingHosts reporters_;
+  ReportRelay relay_;
   DiskWatch disk_;
   HolderSender sender_;
   HolderReceiver receiver_;

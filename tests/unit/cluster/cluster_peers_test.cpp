@@ -339,5 +339,16 @@ TEST(EtcdSpace, HistoryStaysFlatForAYear) {
   }
 }
 
+TEST(ReportRelay, AHostThatCannotReachOneHealthyNodeIsNotBelievedAboutAnother) {
+  cluster::ReportRelay relay;
+  EXPECT_TRUE(relay.passes_on({.host = 1, .node = 3}, 7, 0));
+  for (Nanoseconds now_ns = kSecond; now_ns <= 2 * kSecond; now_ns += 100 * kMillisecond)
+    EXPECT_TRUE(relay.passes_on({.host = 1, .node = 2}, 7, now_ns));
+  EXPECT_FALSE(relay.passes_on({.host = 1, .node = 3}, 7, 5 * kSecond));
+  EXPECT_TRUE(relay.passes_on({.host = 2, .node = 3}, 7, 5 * kSecond));
+  EXPECT_TRUE(relay.passes_on({.host = 1, .node = 2}, 7, 5 * kSecond));
+  EXPECT_TRUE(relay.passes_on({.host = 1, .node = 3}, 8, 6 * kSecond)) << "node 2 has yielded";
+}
+
 }  // namespace cluster_peers_test
 }  // namespace driftlock::test
