@@ -169,8 +169,9 @@ void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
   if (!member_.giver().must_yield()) return;
   member_.giver().yield();
   set_serve_until(kLongAgo);
-  BarrierTask barrier;
-  engines_.run_on_all(barrier);
+  TokensEndTask tokens;
+  engines_.run_on_all(tokens);
+  member_.note_tokens_given(tokens.end());
   member_.giver().yielded();
 }
 
@@ -186,7 +187,10 @@ void ClusterNode::pass_reports_on() {
     const std::uint64_t owner = last.owner.load(std::memory_order_relaxed);
     const std::uint64_t reporter = last.reporter.load(std::memory_order_relaxed);
     for (const auto& [id, peer] : member_.peers()) {
-      if (serves_at(peer.record, owner)) member_.promises().report_unreachable(id, reporter);
+      if (serves_at(peer.record, owner) &&
+          relay_.passes_on({Reporter{reporter}.host(), id}, member_.map().version,
+                           now_.tai.middle()))
+        member_.promises().report_unreachable(id, reporter);
     }
   }
 }
@@ -278,6 +282,9 @@ void ClusterNode::list_holders() {
   if (order != nullptr && order->id == listed_move_) {
     const std::uint16_t lcore = member_.self().lcore_of(order->from.shard);
     if (!listing_) {
+      TokensEndTask tokens;
+      lcore_of(lcore).run(tokens);
+      member_.note_tokens_given(tokens.end());
       listing_ = engines_.list_holders(
           lcore, order->may_be_reclaimed ? order->slots : std::vector<std::uint16_t>());
     }

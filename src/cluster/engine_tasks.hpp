@@ -106,6 +106,19 @@ class BarrierTask final : public EngineTask {
   [[nodiscard]] bool run(Engine& /*engine*/, const ClockReading& /*now*/) override { return true; }
 };
 
+// A barrier that also reads how far the tokens of the lcores have come.
+class TokensEndTask final : public EngineTask {
+ public:
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
+    end_ = std::max(end_, engine.ownership().tokens_end_in_lanes());
+    return true;
+  }
+  [[nodiscard]] std::uint64_t end() const { return end_; }
+
+ private:
+  std::uint64_t end_ = 0;
+};
+
 // Lists the holders in the moving slots. It is run once in each turn of the cluster thread until it
 // is done, so that the thread can renew its lease. The list is preallocated, because an lcore never
 // allocates.

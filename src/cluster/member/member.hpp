@@ -51,6 +51,7 @@ class Member {
   [[nodiscard]] Nanoseconds serve_until() const { return tenure_.serve_until(); }
   [[nodiscard]] Nanoseconds horizon() const { return tenure_.lease().horizon(); }
   [[nodiscard]] const TokenFloor& tokens() const { return context_.tokens; }
+  void note_tokens_given(std::uint64_t end) { context_.tokens.note_given(end); }
   [[nodiscard]] const ServiceIdentity& service() const { return context_.service; }
   // The highest epoch that the node has heard of.
   [[nodiscard]] std::uint32_t highest_epoch() const { return context_.past.highest_epoch; }

@@ -28,8 +28,10 @@ void TokenFloor::follow(const SlotMap& map, SteadyInstant seen) {
 
 void TokenFloor::outlast(const NodeRecord& owner, SteadyInstant now) {
   const TokenPace stated{owner.tokens_end, {owner.lease_end_tai_ns}};
-  const std::uint64_t end =
-      stated.at == SteadyInstant::long_ago() ? stated.end : stated.end_at(now);
+  note_given(stated.at == SteadyInstant::long_ago() ? stated.end : stated.end_at(now));
+}
+
+void TokenFloor::note_given(std::uint64_t end) {
   fixed_end_ = std::max(fixed_end_, std::min(end, tokens_end_of(highest_epoch_)));
 }
 

@@ -4,8 +4,7 @@
 // Invariants:
 //  - end_at() is above every token that the maps seen so far allow until that time.
 //  - A new epoch's range is above all earlier tokens. So a cluster may always count in that range,
-//  as
-//    earlier releases do; the service then merely runs ahead of the clock for a while.
+//    as earlier releases do; the service then merely runs ahead of the clock for a while.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +25,9 @@ class TokenFloor {
   void follow(const SlotMap& map, SteadyInstant seen);
   // An owner has stopped serving, and this is its last record.
   void outlast(const NodeRecord& owner, SteadyInstant now);
+  // The end of the tokens that this node's engines have given. They keep to the pace by the bound's
+  // latest time, which may have fallen since.
+  void note_given(std::uint64_t end);
 
   [[nodiscard]] const TokenPace& pace() const { return pace_; }
   [[nodiscard]] std::uint64_t end_at(SteadyInstant time) const;

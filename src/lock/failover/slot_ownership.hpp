@@ -142,6 +142,7 @@ class SlotOwnership {
     const SlotDuty& duty = duty_of_lock(lock);
     return duty.first_token == 0 ? tokens_.next_in(duty.epoch) : tokens_.next_in_lanes();
   }
+  [[nodiscard]] std::uint64_t tokens_end_in_lanes() const { return tokens_.end_in_lanes(); }
   [[nodiscard]] std::uint64_t tokens_used() const { return tokens_.used(highest_epoch_); }
 
   // The caller owns the duties. A slot whose epoch changed is answered kMoving until drop_foreign()

@@ -74,6 +74,8 @@ class TokenCounter {
   void set_lanes(const std::bitset<kSlotCount>& lanes, std::uint64_t first_token);
   [[nodiscard]] bool has_token_in_lanes_below(std::uint64_t end) const { return next_ < end; }
   [[nodiscard]] std::uint64_t next_in_lanes();
+  // Above every token that next_in_lanes() has returned.
+  [[nodiscard]] std::uint64_t end_in_lanes() const { return next_; }
 
   // The most tokens of one epoch's range that are used up. `highest_epoch`: of the map.
   [[nodiscard]] std::uint64_t used(std::uint32_t highest_epoch) const {

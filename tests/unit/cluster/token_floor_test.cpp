@@ -48,6 +48,13 @@ TEST_F(TokenFloorTest, ABoundThatNarrowsLowersNoToken) {
   EXPECT_GT(move(kToday + 6, kNowNs + kSecond / 10), kClock + kSecond / 4);
 }
 
+TEST_F(TokenFloorTest, TokensThatWereGivenUnderAWideBoundCount) {
+  ASSERT_EQ(move(kToday + 5), kClock);
+  const std::uint64_t given = floor_.pace().end_at({kNowNs + kSecond});
+  floor_.note_given(given);
+  EXPECT_GE(move(kToday + 6, kNowNs + kSecond / 10), given);
+}
+
 TEST_F(TokenFloorTest, AClockThatIsBehindLowersNoToken) {
   ASSERT_EQ(move(kToday + 5), kClock);
   EXPECT_GT(move(kToday + 6, kNowNs - 10 * kSecond), kClock);
