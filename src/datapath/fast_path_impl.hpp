@@ -125,27 +125,26 @@ template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::hash_keys(std::size_t index) {
   Pending& pending = pending_[index];
   const std::uint8_t* const payload = burst_[index].payload;
-  pending.op_count = wire::view<wire::Header>(payload).op_count;
-  for (std::size_t op = 0; op < pending.op_count; ++op) {
+  const std::size_t count = pending.op_count = wire::view<wire::Header>(payload).op_count;
+  for (std::size_t op = 0; op < count; ++op) {
     pending.key_hashes[op] =
         engine_.prefetch(pending.session, wire::view<wire::Request>(wire::record(payload, op)));
   }
 }
 
 template <Port P, Clock C, Observer O>
-void FastPath<P, C, O>::prefetch_locks(std::size_t index) {
+[[gnu::always_inline]] inline void FastPath<P, C, O>::prefetch_locks(std::size_t index) {
   Pending& pending = pending_[index];
-  for (std::size_t op = 0; op < pending.op_count; ++op) {
-    pending.likely_locks[op] = engine_.prefetch_lock(pending.session, pending.key_hashes[op]);
-  }
+  const Engine& engine = engine_;
+  for (std::size_t op = 0, count = pending.op_count; op < count; ++op)
+    pending.likely_locks[op] = engine.prefetch_lock(pending.session, pending.key_hashes[op]);
 }
 
 template <Port P, Clock C, Observer O>
 void FastPath<P, C, O>::prefetch_places(std::size_t index) {
   const Pending& pending = pending_[index];
-  for (std::size_t op = 0; op < pending.op_count; ++op) {
-    engine_.prefetch_place(pending.likely_locks[op]);
-  }
+  for (const std::uint32_t lock : std::span(pending.likely_locks).first(pending.op_count))
+    engine_.prefetch_place(lock);
 }
 
 template <Port P, Clock C, Observer O>

@@ -2,8 +2,9 @@
 
 namespace driftlock {
 
-[[gnu::flatten]] void Holds::give_back(std::uint32_t claim, const ClockReading& now,
-                                       std::uint64_t key_hash, bool after_early, HoldStep how) {
+[[gnu::flatten]] std::uint32_t Holds::give_back(std::uint32_t claim, const ClockReading& now,
+                                                std::uint64_t key_hash, bool after_early,
+                                                HoldStep how) {
   LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.lock_of(claim);
   const Claim& holder = locks.claim(claim);
@@ -16,10 +17,11 @@ namespace driftlock {
   ledger_.remove_holder(claim, how);
   if (has_waiters) {
     ledger_.vacancies.add({.lock = lock, .released = true, .after_early = after_early});
-    return;
+    return held_us;
   }
   if (locks.idle(lock)) out_.events.add_freed(lock, now, after_early);
   ledger_.forget_if_idle(lock, key_hash);
+  return held_us;
 }
 
 void Holds::give_back_unused(std::uint32_t claim, Nanoseconds wanted_since_ns) {

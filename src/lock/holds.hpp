@@ -48,9 +48,10 @@ class Holds {
   }
 
   // Ends a hold that is not an early grant (see EarlyGrants); its waiters are served soon.
-  // key_hash: 0 if unknown. after_early: the hold began as an early grant.
-  void give_back(std::uint32_t claim, const ClockReading& now, std::uint64_t key_hash = 0,
-                 bool after_early = false, HoldStep how = HoldStep::kReleased);
+  // key_hash: 0 if unknown. after_early: the hold began as an early grant. Returns how long
+  // it was held, in microseconds.
+  std::uint32_t give_back(std::uint32_t claim, const ClockReading& now, std::uint64_t key_hash = 0,
+                          bool after_early = false, HoldStep how = HoldStep::kReleased);
   // Ends an unused early grant. wanted_since_ns: when it was recalled, or kLongAgo.
   void give_back_unused(std::uint32_t claim, Nanoseconds wanted_since_ns);
   // Releases the hold with this token once; a re-entered lock stays held.

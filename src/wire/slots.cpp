@@ -10,7 +10,7 @@ LockPrint print_of(const LockKey& name) {
   return static_cast<LockPrint>(XXH3_64bits(input.bytes.data(), input.size));
 }
 
-std::uint16_t slot_of(const LockKey& name) {
+[[gnu::flatten]] std::uint16_t slot_of(const LockKey& name) {
   return slot_of(print_of(name));
 }
 

@@ -99,7 +99,7 @@ bool Cancels::answer_here(const PendingOperation& pending, const LocalTime& now)
   return true;
 }
 
-SessionFate Cancels::time_out(const LocalTime& now) {
+SessionFate Cancels::time_out_due(const LocalTime& now) {
   bool close_timed_out = false;  // all request slots have unanswered requests
   outbox_.visit_due(now.local_ns, [&](PendingOperation& pending) {
     const wire::Op op = pending.operation.op;

@@ -17,13 +17,18 @@ class Cancels {
   // Cancels an operation without telling the program.
   void abandon(OperationId id, const LocalTime& now);
   // Gives up the operations whose time is over. The session ends if its close is among them.
-  SessionFate time_out(const LocalTime& now);
+  SessionFate time_out(const LocalTime& now) {
+    const bool is_calm =
+        outbox_.empty() && !has_late_waits_ && !flights_.may_be_overdue(now.local_ns);
+    return is_calm ? SessionFate::kGoesOn : time_out_due(now);
+  }
   // Takes the answer to a cancel request.
   void settle(Flight& flight, const wire::Reply& reply, const LocalTime& now);
   // Since when the node has been silent with a request unanswered; kNever if it is not.
   [[nodiscard]] Nanoseconds silent_from() const;
 
  private:
+  SessionFate time_out_due(const LocalTime& now);
   [[nodiscard]] bool answer_here(const PendingOperation& pending, const LocalTime& now);
   void give_up(Flight& flight, const LocalTime& now);
   void start_cancel(Flight& flight, const LocalTime& now);

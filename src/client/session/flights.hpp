@@ -163,7 +163,7 @@ class Flights {
   // Calls visit(flight) for each whose asker has waited long enough.
   template <typename Visit>
   void for_each_overdue(Nanoseconds local_ns, Visit&& visit) {
-    if (local_ns < give_up_ns_) return;
+    if (!may_be_overdue(local_ns)) return;
     give_up_ns_ = kNever;
     for_each([&](Flight& flight) {
       if (flight.asker == Asker::kNobody) return;
@@ -171,6 +171,7 @@ class Flights {
       if (local_ns >= flight.give_up_ns) visit(flight);
     });
   }
+  [[nodiscard]] bool may_be_overdue(Nanoseconds local_ns) const { return local_ns >= give_up_ns_; }
 
   // Resets the backoff when the node answers after a silence. Otherwise the lease could end before
   // the next repeat.

@@ -50,8 +50,8 @@ class Roster {
     Line& line = lines_[session];
     line.calm_scans = 0;
     const std::uint64_t wanted = line.key_of(key_hash, name);
-    for (std::size_t i = 0; i < line.confirmed; ++i) {
-      if (line.asked[i] == wanted) return true;
+    for (const std::uint64_t asked : std::span(line.asked).first(line.confirmed)) {
+      if (asked == wanted) return true;
     }
     return ask(session, key_hash, name);
   }

@@ -45,8 +45,9 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
     return Status::kMoving;
   }
   const std::uint64_t client_id = ledger_.sessions.at(session).client_id;
-  const bool within = ledger_.clients.may_ask(session, client_id, now.tai.middle()) &&
-                      ledger_.namespaces.admit_acquire(request.namespace_id, now.tai.middle()) &&
+  const Nanoseconds now_ns = now.tai.middle();
+  const bool within = ledger_.clients.may_ask(session, client_id, now_ns) &&
+                      ledger_.namespaces.admit_acquire(request.namespace_id, now_ns) &&
                       ledger_.namespaces.admit_session(request.namespace_id, session);
   return within ? Status::kOk : Status::kQuota;
 }

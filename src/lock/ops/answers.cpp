@@ -24,7 +24,8 @@ void write_not_granted(const RequestSlot& slot, wire::Reply& reply) {
   }
 }
 
-void write_waiting(const Ledger& ledger, const RequestSlot& slot, wire::WaitReply& reply) {
+[[gnu::noinline]] void write_waiting(const Ledger& ledger, const RequestSlot& slot,
+                                     wire::WaitReply& reply) {
   reply.status = Status::kQueued;
   reply.is_deadlocked = slot.status == Status::kDeadlock ? 1 : 0;
   if (slot.op != Op::kAcquireGroup) reply.waiters_ahead = ledger.locks.waiters_before(slot.waiter);

@@ -67,7 +67,6 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   }
   Claim& holder = ledger_.locks.claim(claim);
   slot.released = {0, 0};
-  ledger_.released_hold_us = wrapped_us(now.tai.middle()) - holder.since_us;
   const Nanoseconds offset_ns = session.clock_floor.offset_ns();
   if (offset_ns != kNever) slot.released.clock_residual_ns = -offset_ns;
   if (holder.predicted_release_us != 0 && request.client_time_ns != 0) {
@@ -77,8 +76,9 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
   }
   if (holder.depth > 1) {
     --holder.depth;
+    ledger_.released_hold_us = wrapped_us(now.tai.middle()) - holder.since_us;
   } else {
-    claims_.holds.give_back(claim, now, key_hash, was_early, how);
+    ledger_.released_hold_us = claims_.holds.give_back(claim, now, key_hash, was_early, how);
   }
 }
 

@@ -42,16 +42,6 @@ std::uint64_t LockTable::hash_of(std::uint32_t lock) const {
   return hash({namespace_of(lock), {key.data(), length}});
 }
 
-// What find() will come to, without looking at the name: seldom wrong, and then only slower.
-std::uint32_t LockTable::prefetch_lock(std::uint64_t hash, const ClaimList& of_session) const {
-  const std::uint32_t found = index_.find(hash, [](std::uint32_t) { return true; });
-  // A lock that is not there yet will take the next free record.
-  prefetch_claim(found != kNil ? found : free_lock_);
-  // Where the lock is given back, the session's last claim takes its place in the list.
-  prefetch_claim(lists_.last(of_session));
-  return found;
-}
-
 [[gnu::flatten]] std::uint32_t LockTable::find(std::uint64_t hash, const LockKey& name) const {
   return index_.find(hash,
                      [&](std::uint32_t index) { return keys_.equals(locks_[index].name, name); });

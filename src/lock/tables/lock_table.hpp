@@ -138,7 +138,15 @@ class LockTable {
     index_.prefetch(hash);
     lists_.prefetch_head(of_session);
   }
-  [[nodiscard]] std::uint32_t prefetch_lock(std::uint64_t hash, const ClaimList& of_session) const;
+  // What find() will come to, without looking at the name: seldom wrong, and then only slower.
+  [[nodiscard]] std::uint32_t prefetch_lock(std::uint64_t hash, const ClaimList& of_session) const {
+    const std::uint32_t found = index_.find(hash, [](std::uint32_t) { return true; });
+    // A lock that is not there yet will take the next free record.
+    prefetch_claim(found != kNil ? found : free_lock_);
+    // Where the lock is given back, the session's last claim takes its place in the list.
+    prefetch_claim(lists_.last(of_session));
+    return found;
+  }
   void prefetch_place(std::uint32_t lock) const {
     if (!locks_[lock].first.vacant()) lists_.prefetch(locks_[lock].first.place);
   }
