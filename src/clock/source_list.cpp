@@ -28,6 +28,16 @@ void SourceList::Entry::refute(std::string why) {
   trouble = std::move(why);
 }
 
+// Two rough samples may have the same middle by chance. They count only if they exclude the
+// difference.
+bool SourceList::Dispute::is_settled_by(Nanoseconds new_difference_ns,
+                                        Nanoseconds new_doubt_ns) const {
+  const bool is_precise = new_doubt_ns <= 2 * errors_ns;
+  const bool is_changed =
+      std::abs(new_difference_ns - difference_ns) > saturating_add(doubt_ns, new_doubt_ns);
+  return std::abs(new_difference_ns) <= 2 * errors_ns && (is_precise || is_changed);
+}
+
 bool SourceList::is_within(Nanoseconds span_ns, std::optional<std::uint64_t> since_ticks,
                            const Entry& entry) const {
   if (!since_ticks) return false;
@@ -167,7 +177,7 @@ void SourceList::compare(Entry& first, Entry& other) {
   if (verdict.apart_ns == 0) {
     // A source that has lost its reference states ever larger errors. That settles nothing.
     if (first.has_strayed || other.has_strayed) return;
-    if (!dispute_ || distance_ns <= 2 * dispute_->errors_ns) return end_dispute();
+    if (!dispute_ || dispute_->is_settled_by(verdict.difference_ns, doubt_ns)) return end_dispute();
     return note_difference(verdict.difference_ns, doubt_ns);
   }
   contradiction_ = first.source->name() + " and the kernel's clock are " + in_ms(distance_ns) +

@@ -63,6 +63,8 @@ class SourceList final : public ClockSource {
     Nanoseconds difference_ns = 0;  // the first source less the other
     Nanoseconds doubt_ns = 0;       // of that difference
     Nanoseconds errors_ns = 0;      // the least sum of their errors since it began
+
+    [[nodiscard]] bool is_settled_by(Nanoseconds new_difference_ns, Nanoseconds new_doubt_ns) const;
   };
 
   void read(Entry& entry);

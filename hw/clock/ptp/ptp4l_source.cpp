@@ -222,6 +222,18 @@ Nanoseconds Ptp4lSource::overdue_drift_ns(Nanoseconds silence_ns) const {
   return std::llround(std::ceil(overdue_ns * options_.worst_case_drift_ppb * 1e-9));
 }
 
+// After a step the servo swings. If its first offsets went unseen, the clock may swing beyond those
+// that follow.
+void Ptp4lSource::follow_continuity(const ClockSample& sample, double worst_offset_ns) {
+  const bool was_measured = continuity_.is_measured();
+  continuity_.add(sample, state_.ingress_ns, 1e9 * worst_offset_ns / sync_interval_ns(state_),
+                  host_.ns_per_tick());
+  if (!continuity_.is_measured()) return;
+  if (!was_measured && worst_offset_ns > 2 * calm_offset_ns_ + measured_delay_ns(state_))
+    offsets_.interrupt();
+  calm_offset_ns_ = worst_offset_ns;
+}
+
 Result<ClockSample> Ptp4lSource::sample() {
   const Question question{host_.monotonic_ns(), read_steered_ns(host_)};
   const Result<Ptp4lState> told = ask();
@@ -238,13 +250,11 @@ Result<ClockSample> Ptp4lSource::sample() {
   const Nanoseconds silence_ns = now_ns - fed_at_ns_;
   const double worst = offsets_.worst_ns(silence_ns, sync_interval_ns(state_)) +
                        (options_.free_running ? offsets_.accumulated_ns() : 0.0);
-  if (judged_.kind == JudgedClock::kPhc) {
-    continuity_.add(*sample, state_.ingress_ns, 1e9 * worst / sync_interval_ns(state_),
-                    host_.ns_per_tick());
-  }
+  const bool rests_on_phc = judged_.kind != JudgedClock::kKernel;
+  if (rests_on_phc) follow_continuity(*sample, worst);
   const Result<Nanoseconds> error = judge_ptp4l(state_, worst, options_);
   if (!error.ok()) return error.error();
-  if (follows(state_, options_) && !continuity_.is_measured())
+  if (follows(state_, options_) && rests_on_phc && !continuity_.is_measured())
     return Error{"the PTP clock may have been set since ptp4l's last Sync"};
   if (follows(state_, options_) && (state_.ingress_ns == 0 || is_starved(state_, silence_ns)))
     return Error{"ptp4l hears no Sync from its master any more"};

@@ -78,6 +78,7 @@ class Ptp4lSource final : public ClockSource {
   [[nodiscard]] Result<Ptp4lState> ask();
   void note(const Ptp4lState& told, Nanoseconds now_ns);
   void compare_times(const ClockSample& sample, const Question& before);
+  void follow_continuity(const ClockSample& sample, double worst_offset_ns);
   [[nodiscard]] Nanoseconds steered_since_sync_ns() const;
   [[nodiscard]] Nanoseconds overdue_drift_ns(Nanoseconds silence_ns) const;
 
@@ -97,6 +98,7 @@ class Ptp4lSource final : public ClockSource {
   double usual_steering_ = 0.0;  // ns for each ns, between the last two Syncs
   UnevenSteering uneven_;
   PhcContinuity continuity_;
+  double calm_offset_ns_ = 0.0;  // the worst offset while the PHC last ran undisturbed
   bool answered_ = false;
   bool has_new_master_ = false;  // and fewer than 8 offsets from it
   Nanoseconds assumed_ns_ = 0;   // part of the latest error that nobody states

@@ -27,6 +27,7 @@ struct ModelNode {
     trouble = sample.ok() ? "" : sample.error().message;
     if (sample.ok()) model.update(sample.value());
     if (!sample.ok()) model.missed(machine.ticks());
+    if (!sample.ok() && trouble.empty()) ADD_FAILURE() << "a missed sample has no cause";
     return read_clock(model.hard_snapshot(), machine.ticks());
   }
   [[nodiscard]] bool has_all_sources() const {
@@ -41,6 +42,7 @@ class Incidents {
 
   void run() {
     pass(30 * kSecond);
+    has_begun_ = true;
     for (int incident = 0; incident < 6 && !testing::Test::HasFailure(); ++incident) {
       happen();
       pass(random_.spread(kIntervalNs, 20 * kSecond));
@@ -102,8 +104,10 @@ class Incidents {
         if (machine_.ptp4l_model) machine_.ptp4l_model->change_master();
         return tell("another grandmaster wins");
       case 6:
+        alone_.reset();
         return set(machine_.kernel, "somebody sets the kernel's clock by");
       case 7:
+        if (!has_two_origins_) alone_.reset();  // the copy goes wrong too
         return set(machine_.phc, "the driver resets the PHC by");
       case 8:
         return pause_node();
@@ -127,6 +131,7 @@ class Incidents {
   // The node has both sources until it can have noticed.
   void go_wrong() {
     if (!has_two_origins_ || !has_both()) return;
+    alone_.reset();
     wrong_.off_ns = wrong_.off_ns != 0.0 ? 0.0 : some_step_ns(hidden_ns(), 5 * kSecond);
     tell(&wrong_ == &machine_.master ? "the grandmaster is off by" : "the server is off by",
          wrong_.off_ns);
@@ -158,6 +163,10 @@ class Incidents {
       machine_.run(kIntervalNs);
       const ClockReading now = node_.turn(machine_);
       if (is_traced_) trace(now);
+      const bool serves_alone = alone_ && alone_->turn(machine_).state != ClockState::kLost;
+      if (now.state == ClockState::kLost && serves_alone && has_begun_)
+        ADD_FAILURE() << "at " << elapsed_s() << " s only the second source makes it LOST"
+                      << story_;
       if (now.state == ClockState::kLost || now.tai.contains(machine_.true_tai())) continue;
       ADD_FAILURE() << "at " << elapsed_s() << " s the bound is "
                     << now.tai.earliest - machine_.true_tai() << " to "
@@ -188,6 +197,12 @@ class Incidents {
       machine_.is_one_of({Arrangement::kPhcBesideChronyd, Arrangement::kMeasuredBesideChronyd});
   TimeOrigin& wrong_ = random_.chance(0.5) ? machine_.master : machine_.server;
   ModelNode node_{machine_.open_sources(true)};
+  // The same node without its second source, for as long as nobody disturbs a source's time.
+  std::unique_ptr<ModelNode> alone_ =
+      node_.sources->states().size() == 2
+          ? std::make_unique<ModelNode>(ModelNode{machine_.open_sources(false)})
+          : nullptr;
+  bool has_begun_ = false;
   const Nanoseconds began_ns_ = machine_.true_tai();
   const bool is_traced_ = std::getenv("INCIDENT_TRACE") != nullptr;
   std::string story_ =
@@ -206,6 +221,19 @@ TEST(DaemonIncidents, TheBoundContainsTheTrueTime) {
     SCOPED_TRACE("INCIDENT_FIRST=" + std::to_string(seed));
     Incidents(seed).run();
   }
+}
+
+TEST(DaemonIncidents, RoughSamplesEndNoDispute) {
+  Incidents(280100849).run();
+  Incidents(280101347).run();
+}
+
+TEST(DaemonIncidents, AServoSwingsAfterAStepThatTheNodeHasMissed) {
+  Incidents(280108596).run();
+}
+
+TEST(DaemonIncidents, ACopyIsSetTogetherWithItsPhc) {
+  Incidents(280203902).run();
 }
 
 }  // namespace daemon_incidents_test
