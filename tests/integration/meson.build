@@ -239,6 +239,12 @@ test('chrony', python, args: [files('clocks/chrony_test.py'), clock_watch],
 test('ptp4l', python, args: [files('clocks/ptp4l_test.py'), clock_watch, driftlock_exe],
   depends: driftlock_clock_exe,
   suite: 'integration', timeout: 180)
+daemon_view = executable('daemon_view', 'programs/daemon_view.cpp',
+  override_options: wiring, dependencies: [hw_dep, clock_dep])
+foreach daemon : ['ptp4l', 'ptp4l-fixed', 'chronyd']
+  test('model_of_' + daemon.underscorify(), python, args: [files('clocks/daemon_models_test.py'), daemon_view, daemon],
+    suite: 'integration', timeout: 300)
+endforeach
 test('clock_files', python, args: [files('clocks/clock_files_test.py'), driftlock_exe],
   depends: driftlock_clock_exe,
   suite: 'variants', timeout: 180)
