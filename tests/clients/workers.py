@@ -20,6 +20,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 
 import runtimes
 from actors import compiled
@@ -41,8 +42,7 @@ def program(client):
         go(WORK, "build", "-o", WORK / "worker.exe", SOURCES / "worker.go", GOOS="windows")
         wine = ["env", f"WINEPREFIX={WORK}/wine", "WINEDEBUG=-all", "/usr/lib/wine/wine64"]
         call(*wine, "wineboot")
-        # Wine writes to a file at an offset of its own, so the answers go through a pipe.
-        return ["bash", "-c", 'exec "$@" > >(cat)', "-", *wine, WORK / "worker.exe"]
+        return [*wine, WORK / "worker.exe"]
     if client in OTHER_SYSTEMS:
         return ["env", f"PYTHONPATH={TOP}/tools/python", "DRIFTLOCK_LIBRARY=none", sys.executable,
                 SOURCES / "as_system.py", client.removeprefix("python-")]
@@ -69,12 +69,23 @@ class Journal:
     def __init__(self, service):
         self.path = service.folder / "journal"
         self.file = service.enter_context(self.path.open("ab", buffering=0))
+        # Wine writes to a file at an offset of its own, so its answers go through a pipe.
+        from_pipe, self.pipe = os.pipe()
+        os.set_blocking(from_pipe, False)
+        self._from_pipe, self._copying = service.enter_context(open(from_pipe, "rb", buffering=0)), threading.Lock()
+        service.callback(os.close, self.pipe)
+
+    def _text(self):
+        with self._copying:
+            self.file.write(self._from_pipe.read() or b"")
+        return self.path.read_text()
 
     def add(self, who, word):
+        self._text()  # earlier answers go first
         self.file.write(f"{who} {word}\n".encode())
 
     def count(self, who, word):
-        return self.path.read_text().count(f"{who} {word}\n")
+        return self._text().count(f"{who} {word}\n")
 
     def expect(self, who, word, count=1):
         until(f"{who} says {word}", lambda: self.count(who, word) >= count)
@@ -82,7 +93,7 @@ class Journal:
     def check(self, lock):
         """No work begins while other work runs, and none is told twice. Returns who works now, or None."""
         working, is_told, killed = None, False, set()
-        for line in self.path.read_text().split("\n")[:-1]:
+        for line in self._text().split("\n")[:-1]:
             who, word = line.split()
             if not who.startswith(f"{lock}/") or who in killed:
                 continue
@@ -106,7 +117,8 @@ class Worker:
         self.client, self.log = client, service.folder / f"{client}.log"
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
-                [*before, *program(client)], stdin=subprocess.PIPE, stdout=journal.file, stderr=log, bufsize=0,
+                [*before, *program(client)], stdin=subprocess.PIPE, stderr=log, bufsize=0,
+                stdout=journal.pipe if client == "go-wine" else journal.file,
                 env={**os.environ, "DRIFTLOCK_KEY_FILE": str(service.folder / "client")})
         self._pid, self._snapshot, self._input = self._process.pid, None, None
         service.callback(self.kill)
