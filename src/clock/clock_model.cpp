@@ -146,6 +146,11 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
   const bool silence_ends = was_silent(ticks);
   if (young_) return begin_bound(ticks, sample, verdict);
   unproven_ = silence_ends ? kLongEnough : std::max(unproven_ - 1, 0);
+  // A sample that is too wide to serve, and contains the bound, says nothing against it.
+  const Interval known = trusted_.at(ticks);
+  if (unproven_ != 0 && sample.half_width() > options_.lost_half_width_ns &&
+      sample.contains(known.earliest) && sample.contains(known.latest))
+    return;
   const bool agrees = trusted_.agrees(ticks, sample);
   const bool fits_rival = contradicted_ > 0 && rival_.agrees(ticks, sample);
   // A lie told twice fits a bound that has aged meanwhile: it belongs to the nearer of the two.

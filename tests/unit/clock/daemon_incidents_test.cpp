@@ -3,7 +3,7 @@
 // sample.
 //
 // The assumptions are those of docs/guarantees.md: grandmasters and servers are right, or else one
-// of two is wrong by more than both errors, and goes wrong while the node has both.
+// of two is wrong by more than both errors, and the node has both until it can notice that.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -144,6 +144,7 @@ class Incidents {
     return machine_.master.is_heard && machine_.server.is_heard &&
            machine_.ptp4l_model->hears_syncs && machine_.ptp4l_model->state == DaemonState::kRuns &&
            machine_.chronyd_model->state == DaemonState::kRuns &&
+           machine_.chronyd_model->upstream().since_sample_s <= machine_.chronyd_model->poll_s() &&
            (wrong_.off_ns != 0.0 ||
             (node_.has_all_sources() && std::ranges::all_of(node_.sources->states(), is_tight)));
   }
@@ -234,6 +235,10 @@ TEST(DaemonIncidents, AServoSwingsAfterAStepThatTheNodeHasMissed) {
 
 TEST(DaemonIncidents, ACopyIsSetTogetherWithItsPhc) {
   Incidents(280203902).run();
+}
+
+TEST(DaemonIncidents, AWideSampleEndsNoHoldover) {
+  Incidents(280310356).run();
 }
 
 }  // namespace daemon_incidents_test
