@@ -307,6 +307,9 @@ void Admission::wait_for_old_leases(const ClockReading& now) {
   tenure_.want_horizon(now);
   if (tenure_.may_serve()) lease_.raise_horizon();
   promises_.ask_peers(now);
+  // A peer may serve by another coordinator, and stop before this wait is over.
+  const bool has_restarted = context_.counters.renewals == 0;
+  if (has_restarted && now.tai.middle() >= context_.due.vote_ns) promises_.enquire(now);
   // The answers show that the coordinator was not away for a second restore meanwhile.
   if (!requests_.pending().waits_for(Purpose::kRead) &&
       now.tai.middle() >= context_.due.request_ns) {

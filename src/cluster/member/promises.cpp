@@ -89,11 +89,14 @@ PeerMessage Promises::news_to(NodeId node) const {
 
 // The news carry the proposal, and the answer to the enquiry confirms it.
 void Promises::ask_voters(const ClockReading& now) {
+  for (const auto& [id, address] : quorum_.voters()) messages_.push_back(news_to(id));
+  enquire(now);
+}
+
+void Promises::enquire(const ClockReading& now) {
   context_.due.vote_ns = now.tai.middle() + options_.renew_ns / 4;
-  for (const auto& [id, address] : quorum_.voters()) {
-    messages_.push_back(news_to(id));
+  for (const auto& [id, address] : quorum_.voters())
     messages_.push_back({.op = PeerOp::kEnquire, .from = self_.id, .to = id});
-  }
 }
 
 std::optional<Endpoint> Promises::address_of(NodeId node) const {

@@ -22,6 +22,8 @@ class Promises {
   // Does nothing until a round of questions is due.
   void ask_peers(const ClockReading& now);
   void ask_voters(const ClockReading& now);
+  // Asks the voters for their news, and proposes nothing.
+  void enquire(const ClockReading& now);
   void received(const PeerMessage& message);
   [[nodiscard]] bool next(PeerMessage& message);
   // The answer to an enquiry. It goes to the enquiry's source, since its sender may have no record.

@@ -63,6 +63,23 @@ TEST_P(TwoStores, APeerThatIsCutOffMayServeOn) {
   EXPECT_TRUE(serves_all()) << world_.describe();
 }
 
+TEST_P(TwoStores, APeerThatStopsDuringTheWaitHasGivenLeases) {
+  if (GetParam() == Other::kCopyWithTheSameMap) world_.set_other_store(world_.save_store());
+  world_.node(0).running = world_.node(1).running = false;
+  world_.run(20 * kSecond);
+  for (std::size_t node = 0; node < 2; ++node) {
+    world_.node(node).uses_other_store = true;
+    world_.start(node);
+  }
+  world_.run(world_.options.grace_ns);
+  world_.node(2).running = false;
+  world_.run(6 * kSecond);
+  EXPECT_TRUE(waits(0) && waits(1)) << world_.describe();
+  world_.node(2).uses_other_store = true;
+  world_.start(2);
+  EXPECT_TRUE(serves_all()) << world_.describe();
+}
+
 TEST_P(TwoStores, ANodeThatIsPointedBackJoinsAgain) {
   point_at_other(0);
   world_.node(0).uses_other_store = false;
