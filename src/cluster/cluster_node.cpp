@@ -213,7 +213,14 @@ void ClusterNode::follow_stop() {
   if (!owns_slots_) member_.leave();
   if (now_.state != ClockState::kLost && member_.requests().is_late(now_))
     member_.take_over().retire();
-  has_stopped_ = !member_.is_member() || host_.uptime() >= stops_by_ns_;
+  const bool is_over = !member_.is_member() || host_.uptime() >= stops_by_ns_;
+  if (!std::exchange(has_stopped_, is_over) && is_over && member_.is_member() &&
+      !member_.peers().empty()) {
+    host_.log(
+        {"cluster.drain_ms is over, and this node has not left the cluster: the others treat it "
+         "as crashed",
+         true});
+  }
 }
 
 // A slot that moved on before its kept locks are loaded would grant nothing at either node.

@@ -72,7 +72,9 @@ class KeptWriter {
   };
 
   [[nodiscard]] bool must_bring_from_stop() const {
-    return !at_stop_.empty() && member_.counters().put_backs != 0;
+    // If the other nodes have joined an empty coordinator first, its map shows no loss.
+    return !at_stop_.empty() &&
+           (member_.counters().put_backs != 0 || member_.view().joining().was_unknown());
   }
   void bring(std::span<const std::string> records);
   void follow_member();

@@ -22,6 +22,10 @@ class Joining {
   // The coordinator's answers. found_record() is false if another machine renews that record.
   [[nodiscard]] bool found_record(const NodeRecord& record, const Dating& dating = {});
   void found_identity(const Identity& identity) { found_.identity = identity; }
+  void found_no_identity() {
+    found_.identity = {};
+    was_unknown_ = true;
+  }
   void found_announcement(const Announcement& announcement, std::int64_t revision);
   void found_all(const ClockReading& now);
   // `knows_nothing`: neither the coordinator nor the disk has told of a map or an epoch.
@@ -38,6 +42,8 @@ class Joining {
   }
 
   [[nodiscard]] const std::optional<NodeRecord>& predecessor() const { return found_.record; }
+  // Whether the coordinator has ever lacked this node's identity, which even a removal leaves.
+  [[nodiscard]] bool was_unknown() const { return was_unknown_; }
   // `latest` when all records were first read; kNever before.
   [[nodiscard]] Nanoseconds read_at() const { return found_.read_at_ns; }
   // The node may join once `earliest` is past this. `map`: null if the coordinator has none.
@@ -86,6 +92,7 @@ class Joining {
   Nanoseconds disk_horizon_ns_ = self_.record.horizon_tai_ns;
   Dating disk_dating_;
   bool was_unanswered_ = false;
+  bool was_unknown_ = false;
 };
 
 // The map that `self` writes when it joins: its own slots, or all if there is no map, under new

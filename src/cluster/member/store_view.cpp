@@ -255,7 +255,7 @@ void StoreView::absorb_identity(const CoordinatorAnswer& answer) {
   if (pair == nullptr) {
     if (!reads(answer, key)) return;
     revisions_.identity = 0;
-    joining_.found_identity({});
+    joining_.found_no_identity();
     // Nobody removes it but with all the rest.
     if (context_.phase == MemberPhase::kMember || context_.phase == MemberPhase::kLeaving)
       context_.was_put_back();

@@ -58,6 +58,7 @@ class StoreView {
   [[nodiscard]] Peers& peers() { return peers_; }
   [[nodiscard]] const Peers& peers() const { return peers_; }
   [[nodiscard]] Joining& joining() { return joining_; }
+  [[nodiscard]] const Joining& joining() const { return joining_; }
   [[nodiscard]] ToldRenewals& told_renewals() { return told_renewals_; }
   [[nodiscard]] const ToldRenewals& told_renewals() const { return told_renewals_; }
 

@@ -153,8 +153,11 @@ class Operator:
     def go_back_to_one(self):
         remaining, *others = self._shuffled()
         for number in others:
+            node = self.service.nodes[number]
             self.service.stop(number)
             self._lose_machine(number)
+            if "the others treat it as crashed" in node.output:
+                self._remove(number)
             self.service.ask(remaining, "cluster", "settled", "--wait", "1m")
         self.service.stop(remaining)
         self._lose_etcd()
@@ -165,6 +168,18 @@ class Operator:
         self._lose_etcd()
         self._use_etcd(endpoints)
         time.sleep(TERM_S)
+        self._settle()
+
+    def replace_etcd_while_all_are_stopped(self):
+        """The node that stops last has all kept locks, and starts after the others have joined."""
+        *others, last = numbers = self._shuffled()
+        for number in numbers:
+            self.service.stop(number)
+        endpoints = self.service.etcd_url
+        self._lose_etcd()
+        self._use_etcd(endpoints)
+        self._start_all(others)
+        self._start(last)
         self._settle()
 
     def move_to_other_etcd(self):
@@ -218,7 +233,7 @@ class Operator:
         """The operator may repeat the command, and the machine may return afterwards."""
         number = self._any()
         self.random.choice((self.service.stop, self.service.kill))(number)
-        until("it is removed", lambda: self.service.command(self._any(), "cluster", "remove", number)[0] == 0)
+        self._remove(number)
         if self.random.random() < 0.3:
             self.service.command(self._any(), "cluster", "remove", number)
         if self.random.random() < 0.4:
@@ -230,6 +245,9 @@ class Operator:
     def add_node(self):
         self._start(self.random.choice([each for each in NUMBERS if each not in self.service.nodes]))
         self._settle()
+
+    def _remove(self, number):
+        until("it is removed", lambda: self.service.command(self._any(), "cluster", "remove", number)[0] == 0)
 
     def _any(self):
         return self.random.choice(sorted(self.service.nodes))

@@ -49,6 +49,11 @@ def case_kept_locks_follow_every_change_of_store(service):
     play(service, operator, [step for move in moves for step in (operator.keep_lock, operator.keep_lock, move)])
 
 
+def case_the_node_with_the_kept_locks_comes_last(service):
+    operator = Operator(service, random.Random(1), is_cluster=True)
+    play(service, operator, [operator.keep_lock, operator.replace_etcd_while_all_are_stopped])
+
+
 def case_a_node_is_pointed_at_a_copy(service):
     operator = Operator(service, random.Random(1), is_cluster=True)
     play(service, operator, [operator.keep_lock, operator.point_node_at_copy])
