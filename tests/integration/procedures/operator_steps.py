@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import etcd, key_entry, until
 
@@ -41,9 +42,11 @@ class Operator:
         return self.random.choice(steps + [self.add_node] * 2 * (len(service.nodes) < len(NUMBERS)))
 
     def check(self):
-        for number in self.service.nodes:
-            for key in self.revoked:
-                assert not self.service.grants(number, key=key), f"the revoked {key} works at node {number}"
+        with ThreadPoolExecutor(16) as pool:  # each refusal takes a timeout
+            tries = {(number, key): pool.submit(self.service.grants, number, key=key)
+                     for number in self.service.nodes for key in self.revoked}
+        for (number, key), is_granted in tries.items():
+            assert not is_granted.result(), f"the revoked {key} works at node {number}"
         for name in self.kept:
             code, said = self.service.command(self._any(), "run", name, "--wait", "300ms", "--", "true")
             assert code == 124, f"{name} is not kept: {code}, {said}"
