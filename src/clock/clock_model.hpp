@@ -66,6 +66,8 @@ class ClockModel {
   [[nodiscard]] ClockState state() const;
   // True until enough samples in a row have agreed.
   [[nodiscard]] bool is_young() const { return young_; }
+  // The same after a silence.
+  [[nodiscard]] bool is_unproven() const { return unproven_ != 0; }
   [[nodiscard]] const OffsetEstimator& estimator() const { return estimator_; }
   // The estimator's forecast of TAI minus local time, steering included, by the model that has
   // proved best for `ahead_s`.

@@ -99,6 +99,15 @@ bool SourceList::has_common_time(const Entry& entry) const {
          compare_with_witness(*entry.sample, *common_, options_.ns_per_tick).apart_ns == 0;
 }
 
+// A source that measures the kernel's clock is silent for as long as a misled daemon slews that
+// clock. So its silence counts only from the last moment at which the daemon had the common time.
+bool SourceList::had_common_time_as_long(const Entry& silent, const Entry& entry) const {
+  if (!silent.common_ticks) return false;
+  const std::uint64_t until_ticks = entry.common_ticks.value_or(entry.sample->ticks_after);
+  const auto ticks = static_cast<std::int64_t>(until_ticks - *silent.common_ticks);
+  return static_cast<double>(ticks) * options_.ns_per_tick < static_cast<double>(kCarriedNs);
+}
+
 // The oscillator sides with the other source, also if that one has only just fallen silent. If the
 // jump is a correction, the other source will follow.
 void SourceList::judge_jump(Entry& entry, const Entry& other) {
@@ -112,7 +121,7 @@ void SourceList::judge_jump(Entry& entry, const Entry& other) {
     return;
   }
   const bool is_refuted = other.sample ? has_common_time(other) && !other.has_strayed
-                                       : is_within(kCarriedNs, other.common_ticks, entry);
+                                       : had_common_time_as_long(other, entry);
   if (is_refuted && !other.has_jumped) {
     entry.has_jumped = true;
     const Nanoseconds difference_ns =

@@ -71,6 +71,7 @@ class SourceList final : public ClockSource {
   void follow_tightest(Entry& entry) const;
   void judge_free_master(Entry& entry) const;
   [[nodiscard]] bool has_common_time(const Entry& entry) const;
+  [[nodiscard]] bool had_common_time_as_long(const Entry& silent, const Entry& entry) const;
   void judge_jump(Entry& entry, const Entry& other);
   void follow_dispute(const Entry& entry, bool is_first);
   void compare(Entry& first, Entry& other);

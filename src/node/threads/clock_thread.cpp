@@ -72,6 +72,7 @@ std::string why_lost(const ClockModel& model, const ClockEvidence& evidence) {
   if (!evidence.contradiction.empty())
     return "the machine's two sources of time are too far apart: see `driftlock clock`";
   if (model.is_young()) return "the first samples of the source do not agree yet";
+  if (model.is_unproven()) return "the source answers again, and its samples do not agree yet";
   return "the source's error, or a jump of its time, exceeds clock.lost_half_width_ns";
 }
 

@@ -241,5 +241,9 @@ TEST(DaemonIncidents, AWideSampleEndsNoHoldover) {
   Incidents(280310356).run();
 }
 
+TEST(DaemonIncidents, AMisledDaemonHasSilencedTheOtherSource) {
+  Incidents(280858639).run();
+}
+
 }  // namespace daemon_incidents_test
 }  // namespace driftlock::test
