@@ -124,7 +124,8 @@ bool Admission::has_peer_elsewhere() {
           " serves by another etcd, and both would grant the same locks. Give all nodes the same "
           "cluster.etcd_endpoints, or restart driftlock-etcd here if the cluster has its own etcd. "
           "If node " +
-          id + " is stopped for good, run `driftlock cluster remove " + id + "` here",
+          id + " is stopped for good, run `driftlock cluster remove " + id +
+          "` here, which gives up the kept locks that it has",
       true);
   return true;
 }

@@ -31,6 +31,10 @@ class ToldRenewals {
   }
 
   [[nodiscard]] bool has_told(NodeId node) const { return told_.contains(node); }
+  // Whether the node has answered since that time.
+  [[nodiscard]] bool has_told_since(NodeId node, Nanoseconds since_ns) const {
+    return has_told(node) && told_.at(node).stated_at_ns > since_ns;
+  }
   // The coordinator has that node's record in this revision or a later one; 0: nothing was told.
   [[nodiscard]] std::int64_t revision_of(NodeId node) const;
   // A voter that has renewed at another coordinator after `since_ns`. Its silence changes nothing:

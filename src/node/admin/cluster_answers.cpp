@@ -124,6 +124,9 @@ json remove(ClusterThread& cluster, std::int64_t id) {
   const ClusterReport report = cluster.report();
   const auto node = static_cast<cluster::NodeId>(id);
   bool is_known = node == id && report.voters.contains(node);
+  if (is_known && report.answering.contains(node))
+    return {{"error", who + " runs, perhaps by another etcd: stop it first"},
+            {"reason", "still_there"}};
   for (const ClusterReport::NodeLine& line : report.nodes) {
     if (line.record.id != id) continue;
     if (line.alive || node == report.self)

@@ -156,6 +156,7 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
          "upgrade that node", node.record.id});
   }
   for (const cluster::NodeId id : stopped_voters(report)) {
+    if (report.answering.contains(id)) continue;
     problems.push_back(
         {"node_stopped", Weight::kWarning,
          "node " + std::to_string(id) + " is stopped, and still counts when a majority is needed",

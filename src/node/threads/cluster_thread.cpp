@@ -192,6 +192,12 @@ void ClusterThread::publish() {
     for (const cluster::SlotEntry& slot : report_.map.slots) ++slots_[slot.owner.node];
   }
   report_.voters = member.tenure().quorum().voters();
+  report_.answering.clear();
+  const Nanoseconds lately_ns = saturating_add(time.tai.earliest, -kSecond);
+  for (const auto& [id, address] : report_.voters) {
+    if (!member.is_member() && member.view().told_renewals().has_told_since(id, lately_ns))
+      report_.answering.insert(id);
+  }
   report_.service = member.service().number();
   report_.trusts_etcd = member.service().trusts_coordinator();
   report_.awaited = member.take_over().awaited();

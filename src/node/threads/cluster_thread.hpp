@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -53,6 +54,7 @@ struct ClusterReport {
   Nanoseconds etcd_round_trip_ns = 0;
   std::vector<NodeLine> nodes;  // this one first
   cluster::Voters voters;
+  std::set<cluster::NodeId> answering;   // voters that have just answered, while this node waits
   std::uint64_t service = 0;             // see cluster::ServiceIdentity
   bool trusts_etcd = false;              // likewise
   std::vector<cluster::NodeId> awaited;  // see TakeOver::awaited()

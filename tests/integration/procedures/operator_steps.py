@@ -202,6 +202,24 @@ class Operator:
             node.wait_for("driftlockd ready")
         self._settle()
 
+    def remove_peers_at_another_etcd(self):
+        """One node gets the endpoint of an empty etcd. The operator tries to end its wait by removing its peers."""
+        service, url = self.service, "http://127.0.0.1:2399"
+        other = service.own(etcd(service.folder / "drill-etcd", url, "--listen-peer-urls", "http://127.0.0.1:2400"))
+        other.wait_for("ready to serve client requests")
+        number, *peers = self._shuffled()
+        service.stop(number)
+        self._start(number, cluster__etcd_endpoints=url)
+        service.nodes[number].wait_for("serves by another etcd")
+        for peer in peers:
+            code, said = service.command(number, "cluster", "remove", peer)
+            assert code != 0 and "stop it first" in said, said
+        service.stop(number)
+        other.stop(30)
+        shutil.rmtree(service.folder / "drill-etcd")
+        self._start(number)
+        self._settle()
+
     def point_node_at_copy(self):
         """A drill runs beside the service, with its keys and another etcd. One node gets that etcd's endpoint."""
         service, url = self.service, "http://127.0.0.1:2399"

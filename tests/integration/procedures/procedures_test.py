@@ -54,6 +54,11 @@ def case_the_node_with_the_kept_locks_comes_last(service):
     play(service, operator, [operator.keep_lock, operator.replace_etcd_while_all_are_stopped])
 
 
+def case_a_peer_that_serves_elsewhere_is_not_removed(service):
+    operator = Operator(service, random.Random(1), is_cluster=True)
+    play(service, operator, [operator.keep_lock, operator.remove_peers_at_another_etcd])
+
+
 def case_a_node_is_pointed_at_a_copy(service):
     operator = Operator(service, random.Random(1), is_cluster=True)
     play(service, operator, [operator.keep_lock, operator.point_node_at_copy])
