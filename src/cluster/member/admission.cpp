@@ -139,12 +139,16 @@ bool Admission::finds_service_running(const ClockReading& now) const {
 
 // Clients ignore a map whose version is below the one that they know, so versions follow the time
 // of day too. Clients read 32 bits of a version.
-void Admission::pass_lost_state(const ClockReading& now) {
+void Admission::pass_lost_versions(const ClockReading& now) {
   constexpr std::uint64_t kVersionEach = kSecond / 4;
   constexpr std::uint64_t kVersionMax = std::uint64_t{15} << 28;
-  past_.highest_epoch = std::max(past_.highest_epoch, context_.epoch_of_day(now));
   const std::uint64_t version = context_.token_of_day(now) / kVersionEach;
   if (options_.stores_map && version < kVersionMax) past_.least_version = version;
+}
+
+void Admission::pass_lost_state(const ClockReading& now) {
+  past_.highest_epoch = std::max(past_.highest_epoch, context_.epoch_of_day(now));
+  pass_lost_versions(now);
 }
 
 void Admission::begin_join(const ClockReading& now) {
@@ -159,6 +163,8 @@ void Admission::begin_join(const ClockReading& now) {
     // so all slots wait.
     past_.leases_until_ns = std::max(past_.leases_until_ns, joining_.unknown_leases_end(now));
   }
+  // While it was alone, this node may have lost the versions of a former cluster.
+  if (!has_map && past_.highest_epoch != 0) pass_lost_versions(now);
   const std::optional<NodeRecord>& before = joining_.predecessor();
   resumption_.absent_since(before ? before->earliest_lease_end() : kLongAgo);
   const auto unheard = past_.restore_is_waited_out ? std::nullopt : find_unheard(now);

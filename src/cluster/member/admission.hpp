@@ -35,6 +35,7 @@ class Admission {
   [[nodiscard]] bool awaits_take_over(const ClockReading& now) const;
   [[nodiscard]] bool has_peer_elsewhere();
   [[nodiscard]] bool finds_service_running(const ClockReading& now) const;
+  void pass_lost_versions(const ClockReading& now);
   void pass_lost_state(const ClockReading& now);
   void begin_join(const ClockReading& now);
   void look_for_peers(const ClockReading& now);

@@ -59,6 +59,11 @@ def case_a_peer_that_serves_elsewhere_is_not_removed(service):
     play(service, operator, [operator.keep_lock, operator.remove_peers_at_another_etcd])
 
 
+def case_clients_follow_a_cluster_that_was_rebuilt_as_one_node(service):
+    operator = Operator(service, random.Random(1), is_cluster=True)
+    play(service, operator, [operator.rebuild, operator.go_back_to_one, operator.rebuild, operator.go_to_three])
+
+
 def case_a_node_is_pointed_at_a_copy(service):
     operator = Operator(service, random.Random(1), is_cluster=True)
     play(service, operator, [operator.keep_lock, operator.point_node_at_copy])
