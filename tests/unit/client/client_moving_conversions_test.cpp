@@ -32,7 +32,7 @@ TEST_F(ClientInCluster, AConversionWaitsForTheMapUnderWhichItsLockWasReclaimed) 
   client_->submit(operation, now());
   run(100 * kMillisecond);
   ASSERT_EQ(done_.size(), 1U);
-  const auto withhold = [this](std::vector<wire::Op> ops) {
+  const auto withhold = [this](const std::vector<wire::Op>& ops) {
     for (Node& node : nodes_)
       node.unheard = [ops](wire::Op op) { return std::ranges::count(ops, op) != 0; };
   };
