@@ -49,7 +49,8 @@ if get_option('mutants')
     pic: false, cpp_args: ['-iquote', meson.current_build_dir() / 'mutants'], override_options: ['unity=off'],
     dependencies: sim_deps)
   mutant_tests = files('../mutant_tests_main.cpp')
-  foreach name : ['client/client_cluster', 'client/client_errors', 'client/client_moving_locks',
+  foreach name : ['client/client_cluster', 'client/client_errors', 'client/client_moving_conversions',
+                  'client/client_moving_locks',
                   'cluster/cluster_absence', 'cluster/cluster_hand_over', 'cluster/cluster_parts',
                   'cluster/cluster_standby', 'cluster/cluster_succession', 'cluster/cluster_two_stores',
                   'cluster/cluster_vouching', 'cluster/single_node', 'cluster/steady_time',
