@@ -124,7 +124,7 @@ Credit ReportingHosts::judge(std::span<const Report> reports, Nanoseconds answer
   return credit;
 }
 
-bool ReportRelay::passes_on(const Report& report, std::uint32_t map_version, Nanoseconds now_ns) {
+bool ReportRelay::passes_on(const Report& report, std::uint64_t map_version, Nanoseconds now_ns) {
   if (std::exchange(map_version_, map_version) != map_version || hosts_.size() >= kHostsMax)
     hosts_.clear();
   Host& host = hosts_[report.host];

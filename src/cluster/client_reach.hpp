@@ -114,7 +114,7 @@ class ReportRelay {
     std::uint64_t node = 0;
   };
 
-  [[nodiscard]] bool passes_on(const Report& report, std::uint32_t map_version, Nanoseconds now_ns);
+  [[nodiscard]] bool passes_on(const Report& report, std::uint64_t map_version, Nanoseconds now_ns);
 
  private:
   struct Host {
@@ -123,7 +123,7 @@ class ReportRelay {
     Nanoseconds last_ns = kLongAgo;
     Nanoseconds blamed_ns = kLongAgo;
   };
-  std::uint32_t map_version_ = 0;
+  std::uint64_t map_version_ = 0;
   std::map<std::uint64_t, Host> hosts_;
 };
 
