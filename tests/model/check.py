@@ -56,6 +56,8 @@ RUNS = [
     Run("succession"),
     *(Run("succession", guard, False) for guard in (
         "NO_EARLIER_ROSTER", "NO_ANY_TERM", "NO_NEW_WORD", "NO_UNCHANGED_ROSTER", "NO_LISTED_RESUME")),
+    Run("givers"),
+    *(Run("givers", guard, False) for guard in ("NO_EARLIER_COPY", "NO_AWAITED_FROM", "NO_STAND_IN")),
     Run("leaving"),
     *(Run("leaving", guard, False) for guard in ("NO_DRAINING", "NO_MAP_BINDING", "NO_INCARNATION_BINDING")),
     Run("one_id"),
