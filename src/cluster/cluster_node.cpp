@@ -332,7 +332,6 @@ void ClusterNode::hand_over() {
 // Runs before a renewal is sent, because a standby's copy is valid only for a record that it was
 // told of.
 void ClusterNode::stand_by() {
-  for (const RosterUpdate& update : roster_.step(now_)) send_dated(update);
   for (Standby::Window& each : standby_.step(member_.now())) {
     WindowTask task(each.window);
     lcore_of(each.lcore).run(task);
@@ -340,6 +339,7 @@ void ClusterNode::stand_by() {
     host_.log({"slots of node " + std::to_string(each.former_owner) + " wait only for its " +
                std::to_string(each.sessions) + " sessions to reclaim"});
   }
+  for (const RosterUpdate& update : roster_.step(now_)) send_dated(update);
 }
 
 void ClusterNode::store_kept() {

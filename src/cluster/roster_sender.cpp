@@ -128,6 +128,9 @@ void RosterSender::confirm() {
   for (const auto& [start, receiver] : receivers_) {
     if (is_waited_for(receiver)) kept = std::min(kept, receiver.has.kept);
   }
+  for (auto& [start, receiver] : receivers_) {
+    if (receiver.has.kept < kept) receiver.awaited_from = std::max(receiver.awaited_from, kept + 1);
+  }
   for (Source& source : sources_) {
     while (!source.unconfirmed.empty() && source.unconfirmed.front().first <= kept) {
       source.roster->confirm(source.unconfirmed.front().second);
@@ -183,6 +186,7 @@ RosterUpdate RosterSender::update_after(std::uint64_t version, const Receiver& r
   update.through = version_;
   update.slots = listed_slots();
   update.map_version = map_version_;
+  update.awaited_from = receiver.awaited_from;
   return update;
 }
 

@@ -55,8 +55,9 @@ class RosterSender {
     RosterReceipt has;
     bool has_answered = false;
     Nanoseconds told_end_ns = kLongAgo;
-    std::uint64_t sent = 0;      // through this version
-    bool is_in_backlog = false;  // `sent` was not the newest version
+    std::uint64_t awaited_from = 1;  // see RosterUpdate
+    std::uint64_t sent = 0;          // through this version
+    bool is_in_backlog = false;      // `sent` was not the newest version
     Nanoseconds sent_ns = kLongAgo;
     Nanoseconds unanswered_since_ns = kNever;
     std::uint32_t repeats = 0;

@@ -1,6 +1,8 @@
 #include "src/cluster/standby.hpp"
 
 #include <algorithm>
+#include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "src/base/mark.hpp"
@@ -8,7 +10,30 @@
 namespace driftlock::cluster {
 namespace {
 
-constexpr std::size_t kLossesMax = 16;
+constexpr std::size_t kLossesMax = 32;
+
+// The shortest outage in which the coordinator may have been restored.
+Nanoseconds restore_ns(Nanoseconds grace_ns) {
+  return grace_ns * 5 / 6;
+}
+
+bool is_stand_in(const RosterEntry& session) {
+  return session.lease.client_life == kStandInLife;
+}
+
+// The holds of `stand_in` that may belong to the giver's `session`, under that session's life.
+RosterEntry share_of(const RosterEntry& stand_in, const RosterEntry& session) {
+  if (session.lease.client_id != stand_in.lease.client_id) return {};
+  RosterEntry share = stand_in.lease.any_lock ? session : stand_in;
+  share.lease.client_life = session.lease.client_life;
+  share.lease.until_ns = stand_in.lease.until_ns;
+  if (!session.lease.any_lock) {
+    std::erase_if(share.locks, [&](LockPrint lock) {
+      return std::ranges::find(session.locks, lock) == session.locks.end();
+    });
+  }
+  return share;
+}
 
 }  // namespace
 
@@ -25,34 +50,47 @@ std::optional<RosterReceipt> Standby::received(RosterUpdate update) {
     copy.newest = std::max(copy.newest, update.newest);
     for (auto& each : update.entries) copy.staged[each.first] = std::move(each.second);
     if (update.is_last() && update.newest == copy.newest) {
+      Snapshot& latest = copy.latest;
+      if (update.map_version > latest.map_version) {
+        const bool was_whole = update.awaited_from != 0 && update.awaited_from <= copy.version + 1;
+        copy.earlier = was_whole ? std::optional(latest) : std::nullopt;
+      }
       for (auto& [place, entry] : std::exchange(copy.staged, {})) {
-        copy.entries.erase(place);
-        if (!entry.empty()) copy.entries.emplace(place, std::move(entry));
+        latest.entries.erase(place);
+        if (!entry.empty()) latest.entries.emplace(place, std::move(entry));
       }
       copy.version = update.through;
-      if (update.record_end_ns > copy.record_end_ns) copy.renewed_at_ns = member_.time().arrival();
-      copy.record_end_ns = std::max(copy.record_end_ns, update.record_end_ns);
-      copy.slots = update.slots;
-      copy.map_version = update.map_version;
+      if (update.record_end_ns > latest.record_end_ns)
+        latest.renewed_at_ns = member_.time().arrival();
+      latest.record_end_ns = std::max(latest.record_end_ns, update.record_end_ns);
+      latest.slots = update.slots;
+      latest.map_version = update.map_version;
     }
   }
-  return RosterReceipt{update.to, update.from, copy.received, copy.version, copy.record_end_ns};
+  return RosterReceipt{update.to, update.from, copy.received, copy.version,
+                       copy.latest.record_end_ns};
 }
 
 std::vector<Standby::Window> Standby::step(const ClockReading& now) {
   follow_map(now);
   std::vector<Window> windows;
   if (now.state == ClockState::kLost) return windows;
+  const Nanoseconds restorable_ns =
+      saturating_add(written_ns_, restore_ns(member_.options().grace_ns));
+  if (now.tai.earliest > restorable_ns) outage_ns_ = now.tai.latest;
+  written_ns_ = member_.tenure().lease().written().lease_end_ns;
   for (Loss& loss : losses_) {
     if (!loss.awaits_copy_until_ns) continue;
-    if (!member_.view().knows_records()) {
+    const Snapshot* copy = copy_before(loss);
+    if (copy == nullptr && !member_.view().knows_records()) {
       member_.requests().read_records();
       break;
     }
-    if (const Copy* const copy = whole_copy(loss.node, now)) {
+    if (copy == nullptr) copy = whole_copy(loss.node, now);
+    if (copy != nullptr) {
       loss.roster = {{}, copy->slots, copy->map_version};
       for (const auto& [place, entry] : copy->entries) loss.roster->sessions.push_back(entry);
-      open(loss, now, windows);
+      if (!loss.is_hand_over) open(loss, now, windows);
     }
     if (loss.roster || now.tai.earliest > *loss.awaits_copy_until_ns)
       loss.awaits_copy_until_ns.reset();
@@ -70,6 +108,7 @@ void Standby::follow_map(const ClockReading& now) {
   if (std::exchange(interruptions_, interruptions) != interruptions ||
       member_.tenure().lease().lapsed()) {
     map_.version = 0;
+    for (auto& [node, copy] : copies_) copy.earlier.reset();
     return losses_.clear();
   }
   const SlotMap& map = member_.map();
@@ -79,19 +118,19 @@ void Standby::follow_map(const ClockReading& now) {
 }
 
 void Standby::note_losses(const SlotMap& map, const ClockReading& now) {
-  std::map<NodeId, Loss> by_node;
+  std::map<std::pair<NodeId, bool>, Loss> by_node;
   for (std::uint16_t i = 0; i < kSlotCount; ++i) {
     const SlotEntry& before = map_.slots[i];
     const SlotEntry& after = map.slots[i];
-    if (after.handed_over || after.owner.node == before.owner.node) continue;
-    Loss& loss = by_node[before.owner.node];
+    if (after.owner.node == before.owner.node) continue;
+    Loss& loss = by_node[{before.owner.node, after.handed_over}];
     loss.leases_until_ns = std::max(loss.leases_until_ns, after.leases_until_tai_ns);
     loss.slots[i] = {before.epoch, after};
   }
-  for (auto& [node, loss] : by_node) {
-    loss.node = node;
+  for (auto& [kind, loss] : by_node) {
+    std::tie(loss.node, loss.is_hand_over) = kind;
     loss.map_version = map.version;
-    if (node != member_.self().id) {
+    if (loss.node != member_.self().id) {
       loss.awaits_copy_until_ns = saturating_add(now.tai.latest, member_.options().ownership_ns);
     } else if (own_ != nullptr) {
       loss.roster = own_->whole();
@@ -101,32 +140,47 @@ void Standby::note_losses(const SlotMap& map, const ClockReading& now) {
   }
 }
 
-// A copy is whole if its node has granted nothing without this node's receipt. An old copy is not
-// trusted, since a restore may have made the record match it.
-const Standby::Copy* Standby::whole_copy(NodeId node, const ClockReading& now) const {
+// The roster as it was until its node saw the map of `loss`, if that node has changed it since.
+const Standby::Snapshot* Standby::copy_before(const Loss& loss) const {
+  const auto peer = member_.peers().find(loss.node);
+  const auto found = copies_.find(loss.node);
+  if (peer == member_.peers().end() || found == copies_.end() || member_.take_over().retires())
+    return nullptr;
+  const Copy& copy = found->second;
+  if (!copy.earlier || copy.start != peer->second.record.start) return nullptr;
+  const bool fits =
+      copy.earlier->map_version < loss.map_version && loss.map_version <= copy.latest.map_version;
+  return fits ? &*copy.earlier : nullptr;
+}
+
+// A copy is whole if its node has granted nothing without this node's receipt. A copy from before
+// an outage is not trusted, since a restore may have made the record match it.
+const Standby::Snapshot* Standby::whole_copy(NodeId node, const ClockReading& now) const {
   const auto peer = member_.peers().find(node);
   const auto copy = copies_.find(node);
   if (peer == member_.peers().end() || copy == copies_.end() || member_.take_over().retires())
     return nullptr;
   const NodeRecord& record = peer->second.record;
-  const Nanoseconds end_ns = copy->second.record_end_ns;
+  const Snapshot& snapshot = copy->second.latest;
+  const Nanoseconds end_ns = snapshot.record_end_ns;
   const bool is_whole = peer->second.mod_revision != 0 && record.start == copy->second.start &&
                         record.renewal() <= end_ns;
   Nanoseconds since_ns = saturating_add(saturating_add(end_ns, record.shift_ns), -record.spread_ns);
-  if (record.spread_ns != 0) since_ns = std::max(since_ns, copy->second.renewed_at_ns);
-  const bool is_recent = now.tai.earliest <= saturating_add(since_ns, record.grace_ns * 5 / 6);
-  return is_whole && is_recent ? &copy->second : nullptr;
+  if (record.spread_ns != 0) since_ns = std::max(since_ns, snapshot.renewed_at_ns);
+  const bool is_recent = since_ns > outage_ns_ ||
+                         now.tai.earliest <= saturating_add(since_ns, restore_ns(record.grace_ns));
+  return is_whole && is_recent ? &snapshot : nullptr;
 }
 
 bool Standby::Loss::lists(std::uint16_t slot) const {
   return roster->slots.slots[slot] && slots.at(slot).former_epoch <= roster->slots.highest_epoch;
 }
 
-// The earlier losses whose rosters have the holders that the roster of `loss` lacks in the slot.
+// The earlier losses whose rosters have the slot's holders from before the tenure that `loss` ends.
 // Nothing if some holders are on no roster here. Each change of a slot's owner changes its epoch.
 std::optional<Standby::Losses> Standby::losses_before(const Loss& loss, std::uint16_t slot) const {
   Losses earlier;
-  for (const Loss* later = &loss; !later->lists(slot);) {
+  for (const Loss* later = &loss; later == &loss || !later->lists(slot);) {
     const std::uint64_t changed_under = later->roster->map_version;
     if (changed_under == 0 || changed_under >= later->map_version) return std::nullopt;
     const auto before = std::ranges::find_if(losses_, [&](const Loss& each) {
@@ -140,7 +194,7 @@ std::optional<Standby::Losses> Standby::losses_before(const Loss& loss, std::uin
   return earlier;
 }
 
-std::vector<RosterEntry> Standby::awaited(const Loss& loss, const Losses& earlier,
+std::vector<RosterEntry> Standby::awaited(const Loss& loss, const Losses& earlier, Need need,
                                           const ClockReading& now) const {
   // A live former owner may keep renewing until it learns of the map. Only the horizon, which the
   // engine also respects, bounds those leases.
@@ -152,33 +206,51 @@ std::vector<RosterEntry> Standby::awaited(const Loss& loss, const Losses& earlie
     if (lease.term_ns == 0) continue;
     lease.until_ns = std::max(lease.until_ns, saturating_add(renewed_ns, lease.term_ns));
   }
-  // These clients may have reclaimed their locks since, with any term.
+  if (need == Need::kNothing) return sessions;
+  // No client says "reclaim complete" for a stand-in, so the giver's sessions replace it.
+  std::vector<RosterEntry> stand_ins;
+  std::ranges::copy_if(sessions, std::back_inserter(stand_ins), is_stand_in);
+  std::erase_if(sessions, is_stand_in);
   for (const Loss* const each : earlier) {
-    for (const RosterEntry& session : each->roster->sessions)
-      sessions.emplace_back(session).lease.until_ns = kNever;
+    for (const RosterEntry& session : each->roster->sessions) {
+      if (need == Need::kHolders) {
+        // The client may have reclaimed its locks since, with any term.
+        sessions.emplace_back(session).lease.until_ns = kNever;
+        continue;
+      }
+      for (const RosterEntry& stand_in : stand_ins) {
+        if (RosterEntry share = share_of(stand_in, session); !share.empty())
+          sessions.push_back(std::move(share));
+      }
+    }
   }
   return sessions;
 }
 
-// Each lcore gets one window for the listed slots, and one for the others.
+// Each lcore gets one window for each kind of need.
 void Standby::open(const Loss& loss, const ClockReading& now, std::vector<Window>& windows) const {
   struct Part {
     ReclaimWindow::Epochs epochs{};
     Losses earlier;
   };
-  std::map<std::pair<std::uint16_t, bool>, Part> parts;
+  std::map<std::pair<std::uint16_t, Need>, Part> parts;
+  const bool has_stand_ins = std::ranges::any_of(loss.roster->sessions, is_stand_in);
   for (const auto& [slot, lost] : loss.slots) {
     if (lost.entry.owner.node != member_.self().id) continue;
-    std::optional<Losses> earlier = losses_before(loss, slot);
-    if (!earlier) continue;
-    DRIFTLOCK_MARK("awaits-an-earlier-roster", !earlier->empty());
-    Part& part = parts[{member_.self().lcore_of(lost.entry.owner.shard), earlier->empty()}];
+    Need need = has_stand_ins ? Need::kLivesOfStandIns : Need::kNothing;
+    if (!loss.lists(slot)) need = Need::kHolders;
+    std::optional<Losses> earlier;
+    if (need != Need::kNothing) earlier = losses_before(loss, slot);
+    if (!earlier && need == Need::kHolders) continue;
+    if (!earlier) need = Need::kNothing;
+    DRIFTLOCK_MARK("awaits-an-earlier-roster", need == Need::kHolders);
+    Part& part = parts[{member_.self().lcore_of(lost.entry.owner.shard), need}];
     part.epochs[slot] = lost.entry.epoch;
-    part.earlier.merge(*earlier);
+    if (earlier) part.earlier.merge(*earlier);
   }
   const auto version = static_cast<std::uint32_t>(loss.map_version);
   for (const auto& [place, part] : parts) {
-    const std::vector<RosterEntry> sessions = awaited(loss, part.earlier, now);
+    const std::vector<RosterEntry> sessions = awaited(loss, part.earlier, place.second, now);
     windows.push_back({loss.node, place.first, sessions.size(),
                        std::make_unique<ReclaimWindow>(version, part.epochs, sessions)});
   }

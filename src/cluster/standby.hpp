@@ -5,7 +5,8 @@
 //
 // An owner lists a slot only once it knows all holders there. If it fails before that, its roster
 // has the sessions that it has granted locks to, and the rosters of the owners before it have the
-// others. So every node keeps those rosters until their leases have ended.
+// others. So every node keeps those rosters until their leases have ended, also a giver's roster
+// from before its hand-over.
 #pragma once
 
 #include <cstdint>
@@ -36,18 +37,25 @@ class Standby {
       : member_(member), own_(own) {}
 
   [[nodiscard]] std::optional<RosterReceipt> received(RosterUpdate update);
-  // Call after each input to the member, with `now` read after that input.
+  // Call after each input to the member, with `now` read after that input, and before
+  // RosterSender::step() takes in what a new map has changed.
   [[nodiscard]] std::vector<Window> step(const ClockReading& now);
 
  private:
-  struct Copy {
-    std::uint64_t start = 0;  // of its node's incarnation
-    std::uint64_t version = 0;
+  struct Snapshot {
     Nanoseconds record_end_ns = kLongAgo;  // see NodeRecord::renewal()
     Nanoseconds renewed_at_ns = kLongAgo;  // when that end arrived
     ListedSlots slots;
     std::uint64_t map_version = 0;
     std::map<RosterPlace, RosterEntry> entries;
+  };
+  struct Copy {
+    std::uint64_t start = 0;  // of its node's incarnation
+    std::uint64_t version = 0;
+    Snapshot latest;
+    // The last one under an older map, if it was whole: a giver drops its holders when it sees the
+    // new map, perhaps before this node does.
+    std::optional<Snapshot> earlier;
     // Changes are buffered until the last update, because a partial set is not a consistent roster.
     std::uint64_t received = 0;
     std::uint64_t newest = 0;  // an update omits entries that changed again up to this version
@@ -57,9 +65,10 @@ class Standby {
     std::uint32_t former_epoch = 0;
     SlotEntry entry;
   };
-  // The slots that one map has taken from one node, without their holders.
+  // The slots that one map has taken from one node.
   struct Loss {
     NodeId node = 0;
+    bool is_hand_over = false;
     std::uint64_t map_version = 0;
     Nanoseconds leases_until_ns = kLongAgo;
     std::optional<Nanoseconds> awaits_copy_until_ns;
@@ -70,12 +79,15 @@ class Standby {
     [[nodiscard]] bool lists(std::uint16_t slot) const;
   };
   using Losses = std::set<const Loss*>;
+  // What a slot needs from the rosters of its earlier owners.
+  enum class Need : std::uint8_t { kNothing, kLivesOfStandIns, kHolders };
 
   void follow_map(const ClockReading& now);
   void note_losses(const SlotMap& map, const ClockReading& now);
-  [[nodiscard]] const Copy* whole_copy(NodeId node, const ClockReading& now) const;
+  [[nodiscard]] const Snapshot* copy_before(const Loss& loss) const;
+  [[nodiscard]] const Snapshot* whole_copy(NodeId node, const ClockReading& now) const;
   [[nodiscard]] std::optional<Losses> losses_before(const Loss& loss, std::uint16_t slot) const;
-  [[nodiscard]] std::vector<RosterEntry> awaited(const Loss& loss, const Losses& earlier,
+  [[nodiscard]] std::vector<RosterEntry> awaited(const Loss& loss, const Losses& earlier, Need need,
                                                  const ClockReading& now) const;
   void open(const Loss& loss, const ClockReading& now, std::vector<Window>& windows) const;
 
@@ -85,6 +97,8 @@ class Standby {
   std::deque<Loss> losses_;  // by consecutive maps, the oldest first
   SlotMap map_;              // the last one, unless this node's lease has lapsed since
   std::uint64_t interruptions_ = 0;
+  Nanoseconds written_ns_ = kLongAgo;  // this node's written lease end at the last step
+  Nanoseconds outage_ns_ = kLongAgo;  // when this node last was in a long outage of the coordinator
 };
 
 }  // namespace driftlock::cluster

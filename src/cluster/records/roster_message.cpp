@@ -13,8 +13,10 @@ constexpr std::uint8_t kUpdateOp = 11;
 constexpr std::uint8_t kReceiptOp = 12;
 constexpr std::uint16_t kAnyLock = 0xFFFF;  // in place of a count
 constexpr std::size_t kBodyBytesMax = wire::kOpsSentMax * wire::kRecordBytes;
+constexpr std::size_t kTrailerBytes =
+    sizeof(RosterUpdate::map_version) + sizeof(RosterUpdate::awaited_from);
 static_assert(sizeof(wire::RosterHead) + sizeof(wire::RosterEntryHead) +
-                  kListedLocksMax * sizeof(LockPrint) + sizeof(RosterUpdate::map_version) <=
+                  kListedLocksMax * sizeof(LockPrint) + kTrailerBytes <=
               kBodyBytesMax);
 
 std::size_t bytes_of(const RosterEntry& entry) {
@@ -24,7 +26,7 @@ std::size_t bytes_of(const RosterEntry& entry) {
 }
 
 std::size_t bytes_of(const RosterUpdate& update) {
-  std::size_t bytes = sizeof(wire::RosterHead) + sizeof(update.map_version);
+  std::size_t bytes = sizeof(wire::RosterHead) + kTrailerBytes;
   for (const auto& each : update.entries) bytes += bytes_of(each.second);
   return bytes;
 }
@@ -119,6 +121,7 @@ std::vector<std::uint8_t> write(const RosterUpdate& update, const ClockReading& 
     std::ranges::for_each(entry.namespaces, put);
   }
   put(update.map_version);
+  put(update.awaited_from);
   return datagram;
 }
 
@@ -153,7 +156,8 @@ std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> dat
   for (auto& [place, entry] : update.entries) {
     if (!take_namespaces(body, entry)) return std::nullopt;
   }
-  take_record(body, update.map_version);  // an earlier release sends none, or pads with zeros
+  // An earlier release sends neither, or pads with zeros.
+  if (take_record(body, update.map_version)) take_record(body, update.awaited_from);
   return update;
 }
 

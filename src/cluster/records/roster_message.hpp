@@ -29,7 +29,7 @@ struct RosterUpdate {
   NodeId to = 0;
   std::uint64_t after = 0;
   std::uint64_t through = 0;
-  // The owner's version now. The next three fields count in the last update.
+  // The owner's version now. The next four fields count in the last update.
   std::uint64_t newest = 0;
   // The owner waits for this standby until a later lease end than this is in its record.
   Nanoseconds record_end_ns = kLongAgo;
@@ -37,6 +37,9 @@ struct RosterUpdate {
   // The newest map that may have changed the roster; 0: not known. The roster still lists what
   // the owner has granted in the slots that a later map has taken from it.
   std::uint64_t map_version = 0;
+  // The owner has waited for this standby to acknowledge each change from this version on. 0: not
+  // known.
+  std::uint64_t awaited_from = 0;
   std::vector<std::pair<RosterPlace, RosterEntry>> entries;
 
   [[nodiscard]] bool is_last() const { return through == newest; }

@@ -45,7 +45,8 @@ ReclaimWindow::ReclaimWindow(std::uint32_t map_version, const Epochs& epochs,
 }
 
 void ReclaimWindow::take(const ReclaimsComplete& word) {
-  if (word.map_version < map_version_ || word.client_life == 0) return;
+  if (word.map_version < map_version_ || word.client_life == 0 || word.client_life == kStandInLife)
+    return;
   auto session = std::ranges::lower_bound(sessions_, kByClient(word), {}, kByClient);
   for (; session != sessions_.end() && kByClient(*session) == kByClient(word); ++session) {
     session->until_ns = kLongAgo;

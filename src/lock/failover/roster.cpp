@@ -221,7 +221,8 @@ SessionNews Roster::describe(std::uint32_t index) const {
   const Nanoseconds delay_ns = session.lock_delay_ms * kMillisecond;
   const Nanoseconds term_ns = std::max(line.next_term_us, session.term_us) * kMicrosecond;
   news.lease = {.client_id = session.client_id,
-                .client_life = ledger_.sessions.origin(session).client_life,
+                .client_life = session.has_client() ? ledger_.sessions.origin(session).client_life
+                                                    : kStandInLife,
                 .until_ns = saturating_add(session.lease_end_ns, delay_ns - jumped_ns_),
                 .term_ns = is_renewed(session) ? term_ns + delay_ns : 0,
                 .any_lock = line.scope != Scope::kNames};

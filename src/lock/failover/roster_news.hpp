@@ -19,10 +19,13 @@ inline constexpr std::size_t kListedLocksMax = 224;
 // namespaces than this, it is listed with all.
 inline constexpr std::size_t kAskedMax = 16;
 
+// In place of a client's life: the session keeps holds from a hand-over, which names no lives.
+inline constexpr std::uint64_t kStandInLife = ~std::uint64_t{0};
+
 // A session's client, and how long its locks stay taken.
 struct ListedLease {
   std::uint64_t client_id = 0;
-  std::uint64_t client_life = 0;    // 0: the session has no client
+  std::uint64_t client_life = 0;    // 0: not known
   Nanoseconds until_ns = kLongAgo;  // steady, as it was when listed
   Nanoseconds term_ns = 0;          // longest term of any later renewal; 0: no more renewals
   bool any_lock = false;            // in its namespaces; if false, only the named locks

@@ -112,8 +112,9 @@ struct [[gnu::packed, gnu::may_alias]] RosterHead {
   std::uint16_t from = 0;
   std::uint16_t to = 0;
   // the number of entries that follow. After them, each entry that may hold any lock has a count
-  // and that many namespaces, all u16; none means all. A u64 comes last: the newest map version
-  // under which the sender has changed the roster, or 0
+  // and that many namespaces, all u16; none means all. Two u64 come last, each 0 if not stated: the
+  // newest map version under which the sender has changed the roster, and the version from which
+  // the sender has waited for this standby to acknowledge each change
   std::uint16_t count = 0;
   // the update has the changes after this version
   std::uint64_t after = 0;
@@ -137,7 +138,8 @@ struct [[gnu::packed, gnu::may_alias]] RosterEntryHead {
   // the session's lcore in the high half, and its index in the low half
   std::uint64_t place = 0;
   std::uint64_t client_id = 0;
-  // the first 8 bytes of the client's nonce
+  // the first 8 bytes of the client's nonce. All bits are set if the session keeps holds from a
+  // hand-over
   std::uint64_t client_life = 0;
   // until when the session's locks are taken
   std::int64_t until_ns = 0;

@@ -15,8 +15,7 @@ void SimClient::check_wait(const Task& task, const client::Completion& completio
   const Nanoseconds waited_ns = events_.now_ns() - task.called_ns;
   const bool is_granted = completion.verdict == client::Verdict::kAnswered &&
                           completion.reply.status == wire::Status::kOk;
-  if (!plan_.is_healthy || (is_granted && waited_ns <= plan_.wait_max_ns + events_.excused_wait_ns))
-    return;
+  if (!plan_.is_healthy || (is_granted && waited_ns <= plan_.wait_max_ns)) return;
   events_.violate("availability", "client " + std::to_string(plan_.index) + " waited " +
                                       std::to_string(waited_ns / kMillisecond) +
                                       " ms for a free lock" + (is_granted ? "" : ", in vain"));

@@ -168,9 +168,13 @@ CLUSTER_MUTATIONS = [
     ("renewals-forgotten", "a silent session is waited for until the lease end with which it was listed", [
         (STANDBY, "if (lease.term_ns == 0) continue;", "if (MUTANT || lease.term_ns == 0) continue;")]),
     ("any-slot-vouched-for", "a roster counts for a slot whose earlier holders its owner did not know", [
-        (STANDBY, "!later->lists(slot);", "!MUTANT && !later->lists(slot);")]),
+        (STANDBY, "if (!loss.lists(slot)) need", "if (!MUTANT && !loss.lists(slot)) need")]),
     ("earlier-roster-ignored", "after a second failure, only the clients of the second owner are waited for", [
-        (STANDBY, "part.earlier.merge(*earlier);", "if (!MUTANT) part.earlier.merge(*earlier);")]),
+        (STANDBY, "if (earlier) part.earlier", "if (!MUTANT && earlier) part.earlier")]),
+    ("stand-ins-dropped", "the holds from a hand-over are not waited for if their receiver fails", [
+        (STANDBY, "session); !share.empty())", "session); !MUTANT && !share.empty())")]),
+    ("givers-gaps-ignored", "a giver's roster counts although the giver has granted without this standby", [
+        (STANDBY, "copy.earlier = was_whole ?", "copy.earlier = MUTANT || was_whole ?")]),
     ("changed-roster-believed", "a roster counts for a slot whose locks its owner has dropped since", [
         (STANDBY, "changed_under >= later->map_version)", "(!MUTANT && changed_under >= later->map_version))")]),
     ("roster-shrinks-without-lease", "an owner that may have been replaced takes sessions off its roster", [
@@ -300,6 +304,8 @@ UNIT_TESTS = {
     "former-session-closed": "ClientInCluster.ASessionAtTheFormerOwner*",
     "restart-keeps-slots": "Restart.*",
     "earlier-roster-ignored": "TwoFailures.*",
+    "stand-ins-dropped": "TwoFailures.*",
+    "givers-gaps-ignored": "TwoFailures.*",
     "changed-roster-believed": "TwoFailures.*",
     "gap-forgets-rosters": "Rosters.ACopyOutlastsAGapOfTheStandbysLease",
     "unheard-peer-trusted": "MissedPeer.MayHaveHad*",

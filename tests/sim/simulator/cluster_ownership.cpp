@@ -36,7 +36,6 @@ void Ownership::turned(std::uint32_t node, Nanoseconds promised_tai_ns) {
   if (view.duties == nullptr) return;
   for (auto& [number, slot] : slots_) {
     const SlotDuty& duty = view.duties->slots[number];
-    follow_tenure(slot.tenure, duty, serves(view, number));
     if (duty.state == DutyState::kForeign) continue;
     if (duty.epoch > slot.newest_epoch) slot.owners[duty.epoch] = {node, view.monitor->restarts()};
     if (promised_tai_ns != kLongAgo) {
@@ -45,21 +44,6 @@ void Ownership::turned(std::uint32_t node, Nanoseconds promised_tai_ns) {
     }
     check_slot(node, number, view);
   }
-}
-
-// A node that fails just after a hand-over has had no time to tell its standbys whose the holds
-// are.
-void Ownership::follow_tenure(Tenure& tenure, const SlotDuty& duty, bool is_served) {
-  constexpr Nanoseconds kListingNs = 200 * kMillisecond;  // two scans of its roster
-  constexpr Nanoseconds kDefaultTermNs = 5 * kSecond;
-  if (duty.epoch > tenure.epoch) {
-    if (tenure.was_handed_over && !duty.handed_over && tenure.served_ns < kListingNs)
-      events_.excused_wait_ns = kDefaultTermNs;
-    tenure = {duty.epoch, duty.handed_over};
-  }
-  if (!is_served || duty.epoch != tenure.epoch) return;
-  tenure.first_served_ns = std::min(tenure.first_served_ns, events_.now_ns());
-  tenure.served_ns = events_.now_ns() - tenure.first_served_ns;
 }
 
 void Ownership::check_slot(std::uint32_t node, std::uint16_t number, const NodeView& view) {

@@ -44,21 +44,12 @@ class Ownership {
     std::uint32_t node = 0;
     std::uint32_t restarts = 0;
   };
-  // Of the newest epoch that any node knows of.
-  struct Tenure {
-    std::uint32_t epoch = 0;
-    bool was_handed_over = false;
-    Nanoseconds first_served_ns = kNever;
-    Nanoseconds served_ns = 0;
-  };
   struct Slot {
-    Tenure tenure;
     std::uint32_t newest_epoch = 0;                     // served
     std::map<std::uint32_t, Nanoseconds> promised_tai;  // by epoch
     std::map<std::uint32_t, Owner> owners;              // likewise
   };
 
-  void follow_tenure(Tenure& tenure, const SlotDuty& duty, bool is_served);
   void check_slot(std::uint32_t node, std::uint16_t number, const NodeView& view);
   void check_holders(const std::string& grant, std::uint32_t key, std::uint32_t former,
                      const NodeView& view);

@@ -25,7 +25,6 @@ class Events {
 
   // From then on, no node's bound needs to contain the true time.
   bool source_has_stepped = false;
-  Nanoseconds excused_wait_ns = 0;  // on top of a client's longest wait for a free lock
   // A node with a wrong clock counts a step if it goes over to its peers' time.
   bool step_is_counted = false;
 

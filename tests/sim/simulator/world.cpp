@@ -30,9 +30,6 @@ Nanoseconds longest_wait(const std::vector<Fault>& faults) {
     // The nodes lose their clocks one after the other, within a third of the fault. Slots may be
     // taken over from each of them.
     if (fault.kind == FaultKind::kSourceStep) wait_ns += (fault.until_ns - fault.from_ns) / 3;
-    // A node that has never read of its new slots has listed no holders of them for its standbys.
-    const bool is_cut = fault.kind == FaultKind::kStoreCut || fault.kind == FaultKind::kStoreOneWay;
-    if (is_cut && &fault != &faults.back()) wait_ns += kDefaultTermNs;
   }
   // A client notices a lost path with its next renewal, and the node refutes its reports a second
   // later. If all other clients pause before that, the node takes its own link for cut. It yields,

@@ -106,6 +106,18 @@ TEST_F(Rosters, ACopyOutlastsAGapOfTheStandbysLease) {
   EXPECT_EQ(windows_.size(), 1U);
 }
 
+// Promises carry the owner for a whole grace, in which its record does not change.
+TEST_F(Rosters, AnOldCopyCountsIfTheStandbyHasHadTheCoordinatorThroughout) {
+  busy_session();
+  world_.member(0).tenure().renew_soon();
+  run(20 * kMillisecond);
+  world_.node(0).reaches_store = false;
+  world_.member(0).tenure().renew_soon();
+  run(world_.options.grace_ns + kSecond);
+  ASSERT_EQ(world_.served(1), kSlotCount);
+  EXPECT_EQ(windows_.size(), 1U);
+}
+
 TEST_F(Rosters, AStandbyThatIsLeftBehindKnowsItByTheRecord) {
   is_lost_ = [] { return true; };
   const std::uint32_t session = busy_session();
