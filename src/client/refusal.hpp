@@ -43,7 +43,8 @@ inline std::string explain_refusal(const wire::Reply& reply) {
     case kFull:
       return "a table of the node is full";
     case kClockLost:
-      return "the node has lost its clock and grants nothing";
+      return "the node has lost its clock and grants nothing; `driftlock clock` on the node's "
+             "machine says why";
     case kDenied:
       return "this key has no such right in this namespace; an operator sees its rights with "
              "`driftlock key list`";

@@ -58,7 +58,7 @@ func (portRefused) Unwrap() error { return ErrNoAnswer }
 var meanings = map[Status]string{
 	ErrBusy:         "another holder has the lock",
 	ErrFull:         "a table of the node is full",
-	ErrClockLost:    "the node has lost its clock and grants nothing",
+	ErrClockLost:    "the node has lost its clock and grants nothing; `driftlock clock` on the node's machine says why",
 	ErrDenied:       "this key has no such right in this namespace; an operator sees its rights with `driftlock key list`",
 	ErrModeConflict: "the lock is in use in another mode or size",
 	ErrNotReady:     "the node is not ready: leases from before its start may still run",

@@ -41,7 +41,7 @@ std::string describe_clock(const json& clock) {
   return "clock     " + text(clock, "state") + "  [" + format_tai(number(clock, "earliest_ns")) +
          ", +" + format_duration(number(clock, "latest_ns") - number(clock, "earliest_ns")) +
          "]  half width " + format_duration(number(clock, "half_width_ns")) + "  sigma " +
-         format_duration(number(clock, "sigma_ns")) + "  frequency " +
+         format_duration(number(clock, "sigma_ns")) + "  frequency correction " +
          rate_text(clock.value("frequency_ppb", 0.0)) + "  source " + text(clock, "source");
 }
 

@@ -120,7 +120,9 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
         taken.message += ": it is held by " + who;
       break;
     case wire::Status::kClockLost:
-      taken.message = "the node does not know what time it is, and grants nothing new";
+      taken.message =
+          "the node does not know what time it is, and grants nothing new; `driftlock clock` on "
+          "the node's machine says why";
       break;
     case wire::Status::kNotReady:
       taken.message = key +

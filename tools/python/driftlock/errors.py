@@ -8,7 +8,8 @@ _MEANINGS = {
     Status.FULL: "a table of the node is full",
     Status.BAD_REQUEST: "a group or a conversion cannot be a semaphore, and a group has no name twice",
     Status.BAD_VERSION: "this call needs a newer node",
-    Status.CLOCK_LOST: "the node does not know what time it is, and grants nothing new",
+    Status.CLOCK_LOST: "the node does not know what time it is, and grants nothing new; "
+                       "`driftlock clock` on the node's machine says why",
     Status.DENIED: "this key has no such right in this namespace; an operator sees its rights with "
                    "`driftlock key list`",
     Status.MODE_CONFLICT: "it is in use in a mode or size that does not fit",
