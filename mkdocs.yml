@@ -21,19 +21,26 @@ nav:
       - Leases, tokens and clocks: concepts.md
       - Guarantees: guarantees.md
   - Use locks:
+      - In a program: clients.md
       - Run a command under a lock: run.md
       - Run a job once: kept-locks.md
       - Elect a leader, guard a resource: leader.md
       - Survive deaths and hangs: agent.md
-      - Clients: clients.md
-      - Python client: tools/python/README.md
-      - JVM client: java.md
-      - Node.js client: node.md
+  - Languages:
+      - C and C++: cpp.md
+      - Python: python.md
+      - Python's calls: tools/python/README.md
+      - Go: go.md
+      - Rust: rust.md
+      - JVM: java.md
+      - Node.js: node.md
   - Run the service:
-      - Run a node, answer an alert: operations.md
+      - Run a node: operations.md
       - Run a cluster: cluster.md
       - Run it on Kubernetes: kubernetes.md
       - Add teams and operators: operators.md
+      - Monitor: monitoring.md
+      - Answer an alert: runbook.md
       - Back up and restore: backup.md
       - Recover: recover.md
       - Find who held a lock: history.md
@@ -46,10 +53,18 @@ nav:
       - Clock tools: clock-tools.md
       - Prediction: prediction.md
   - Reference:
+      - Glossary: glossary.md
+      - Clients: client-reference.md
+      - Holds that resume: resuming.md
+      - Operators' commands: admin.md
       - Configuration: configuration.md
       - Metrics: metrics.md
       - Health: health.md
+      - Restarts and disks: restarts.md
+      - Files of a cluster: cluster-files.md
+      - etcd: etcd.md
       - Failures in a cluster: failures.md
+      - Building and packaging: building.md
       - Protocol: protocol.md
       - Compatibility: compatibility.md
       - Releases: releases.md
@@ -59,5 +74,6 @@ nav:
   - Internals:
       - Architecture: architecture.md
       - Who owns a slot: ownership.md
+      - The simulator: simulator.md
       - Decisions: decisions.md
       - Contributing: CONTRIBUTING.md

@@ -23,7 +23,7 @@ bool add_member(const driftlock_group_member& member, std::uint16_t namespace_id
   return true;
 }
 
-// A group that no one node serves is taken lock by lock: docs/cluster.md, "Groups".
+// A group that no one node serves is taken lock by lock: docs/client-reference.md, "Groups".
 class SplitGroup {
  public:
   SplitGroup(Client& client, std::span<const driftlock_group_member> members, Nanoseconds wait_ns,

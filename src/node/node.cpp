@@ -164,7 +164,7 @@ void Node::tell_of_leases_before() const {
     log_line(LogLevel::kWarning,
              life_->why_past_unknown() +
                  ": nothing is granted until leases that a node before may have given are over; "
-                 "see \"A lost state directory\" in docs/operations.md",
+                 "see \"A lost state directory\" in docs/restarts.md",
              {{"tokens", "begin from the time of day"},
               {"at_least_ms", std::to_string(past_options(options_).wait_ns / kMillisecond)}});
   }

@@ -172,7 +172,7 @@ func (c *Client) wishOf(name string, options []Option) (wanted wish, err error) 
 	return wanted, err
 }
 
-// A group that no one node serves is taken lock by lock: docs/cluster.md, "Groups".
+// A group that no one node serves is taken lock by lock: docs/client-reference.md, "Groups".
 
 func (c *Client) lockSplitGroup(ctx context.Context, names []string, options []Option) ([]*Lock, error) {
 	order := append([]string(nil), names...)

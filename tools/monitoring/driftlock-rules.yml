@@ -1,5 +1,5 @@
 # Recording and alerting rules for Prometheus. `job="driftlock"` is the scrape job of the nodes. What to
-# do about each alert: docs/operations.md, under its name. Prometheus evaluates rules once a minute by default, which is
+# do about each alert: docs/runbook.md, under its name. Prometheus evaluates rules once a minute by default, which is
 # longer than a lease, so the urgent groups state an interval.
 groups:
   - name: driftlock-recording

@@ -24,7 +24,7 @@ std::vector<OptionRow> port_rows() {
        "UDP port. 0 with a socket: the kernel chooses, and the ready line names it."},
       {"port.lcores", DRIFTLOCK_NUMBER(port.lcores, 1, 1, 64),
        "Number of serving threads. Each thread serves a share of the locks on its own UDP port, "
-       "from `port.udp_port` up. Clients find these ports by themselves. See docs/operations.md."},
+       "from `port.udp_port` up. Clients find these ports by themselves. See docs/network.md."},
       {"port.device", DRIFTLOCK_TEXT(port.device, "", "a device of DPDK's", any_text),
        "dpdk: a virtual device with its arguments, as `net_af_xdp0,iface=eth1` or "
        "`net_af_packet0,iface=eth1`, or the PCI address of a NIC bound to a DPDK driver, as "

@@ -1,5 +1,5 @@
 // Trace points (USDT) for bpftrace, perf and SystemTap: each is a nop until somebody attaches.
-// docs/operations.md lists them with their arguments. They fire on the lcore, except `expire`,
+// docs/monitoring.md lists them with their arguments. They fire on the lcore, except `expire`,
 // which fires on the audit thread.
 #pragma once
 

@@ -64,9 +64,9 @@ def main():
     expressions = dashboard_expressions(folder / "grafana-dashboard.json")
     for line in (*rules.splitlines(), *expressions):  # Prometheus scrapes once a minute unless told otherwise
         assert not re.search(r"\[(\d+s|[12]m)\](?!\) or irate)", line), f"too short a range: {line}"
-    runbook = (pathlib.Path(top) / "docs/operations.md").read_text()
+    runbook = (pathlib.Path(top) / "docs/runbook.md").read_text()
     for alert in re.findall(r"- alert: (\S+)", rules):
-        assert f"### {alert}\n" in runbook, f"docs/operations.md has no runbook for {alert}"
+        assert f"## {alert}\n" in runbook, f"docs/runbook.md has no runbook for {alert}"
     with contextlib.ExitStack() as stack:
         scratch = stack.enter_context(tempfile.TemporaryDirectory(prefix="driftlock-monitoring."))
         check_expressions(expressions, scratch)

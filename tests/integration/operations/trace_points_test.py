@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The trace points in the daemon are those that docs/operations.md lists, with as many arguments.
+"""The trace points in the daemon are those that docs/monitoring.md lists, with as many arguments.
 
 usage: trace_points_test.py DRIFTLOCKD TOP
 """
@@ -17,7 +17,7 @@ def main():
     found = {name: len(arguments.split()) for name, arguments in re.findall(
         r"Provider: driftlock\s+Name: (\w+)\s+Location: .*\s+Arguments: (.*)", notes)}
     documented = {name: len(arguments.split(", ")) for name, arguments in re.findall(
-        r"^\| `usdt:(\w+)` \| (.*?) \|", (pathlib.Path(top) / "docs/operations.md").read_text(), re.M)}
+        r"^\| `usdt:(\w+)` \| (.*?) \|", (pathlib.Path(top) / "docs/monitoring.md").read_text(), re.M)}
     assert found and found == documented, f"in the daemon {found}, in the documentation {documented}"
     print(found)
 

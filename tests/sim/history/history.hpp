@@ -1,6 +1,6 @@
 // History: what clients asked of locks and were told, when, and until when they believed, on one
 // time axis that all of them share (one process's monotonic clock, or the simulator's true time).
-// docs/architecture.md describes its file, one JSON object a line. Not thread-safe.
+// docs/simulator.md describes its file, one JSON object a line. Not thread-safe.
 #pragma once
 
 #include <cstdint>

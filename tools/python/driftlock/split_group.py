@@ -1,4 +1,4 @@
-"""A group that no one node serves is taken lock by lock: docs/cluster.md, "Groups"."""
+"""A group that no one node serves is taken lock by lock: docs/client-reference.md, "Groups"."""
 
 import contextlib
 import math

@@ -26,7 +26,7 @@ class CopiedProgram {
   CopiedProgram(Events& events, const Plan& plan, Send send);
 
   void receive(const Packet& packet);
-  // Whether a snapshot may be taken now: docs/clients.md.
+  // Whether a snapshot may be taken now: docs/client-reference.md.
   [[nodiscard]] bool is_at_rest() const { return asked_ == 0 && holds_.empty() && core_->idle(); }
   // The process is restored after that time, with fresh random numbers.
   void restore(std::uint32_t seed, Nanoseconds after_ns, bool clock_runs_on);
