@@ -19,6 +19,7 @@ constexpr double kGateFading = 1.0 - 1.0 / 4096.0;
 constexpr double kMostOfDoubtful = 25.0;
 constexpr double kMost = 1e12;
 constexpr double kNisMemory = 1024.0;
+constexpr double kSettingNs = 1e8;  // a larger step is no swing of a servo: the clock was set
 
 std::vector<std::size_t> window_sizes() {
   std::vector<std::size_t> sizes;
@@ -170,6 +171,11 @@ SampleVerdict OffsetEstimator::reject(double offset_ns, double measurement_ns2,
   const double surprise = slope - straight_.curve(prior_ns2_).mean[1];
   if (was_jump()) near_.jumped(first.time_s, innovation_.value_ns);
   windows_.shift(innovation_.value_ns);
+  // A line through such a step would have a slope that no oscillator has.
+  if (std::fabs(innovation_.value_ns) > kSettingNs) {
+    as_read_ = windows_;
+    steady_ = {};
+  }
   straight_.learn(offset_ns, relative_noise);
   drifting_.learn(offset_ns, relative_noise);
   straight_.restart_offset(offset_ns, surprise * surprise);

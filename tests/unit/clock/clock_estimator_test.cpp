@@ -40,6 +40,25 @@ TEST(FilterBank, LearnsTheNoiseWithoutBeingTold) {
   }
 }
 
+TEST(OffsetEstimator, AStepIsNoRateAfterTheSourceFallsSilent) {
+  for (const int before : {40, 120, 400}) {
+    for (const int after : {12, 40, 120}) {
+      OffsetEstimator estimator({.bank = {.interval_s = 0.1}});
+      std::mt19937_64 random(7);
+      std::normal_distribution<double> noise_ns(0.0, 30.0);
+      for (int k = 0; k < before + after; ++k) {
+        estimator.coast(0.1);
+        estimator.observe((k < before ? 0.0 : 3600e9) + noise_ns(random), 100.0, 1e8);
+      }
+      for (int silent_s = 1; silent_s <= 60; ++silent_s) {
+        estimator.coast(1.0);
+        ASSERT_LT(std::fabs(estimator.curve(0.1).mean[1]), 1e6)
+            << before << ", " << after << ", " << silent_s;
+      }
+    }
+  }
+}
+
 TEST(FilterBank, IsWideWhileLittleIsKnown) {
   FilterBank<2> bank({});
   bank.start(0.0);
