@@ -19,6 +19,7 @@ std::string describe_evidence(const nlohmann::json& clock) {
   if (evidence.contains("contradiction")) {
     lines += "\nWRONG     " + text(evidence, "contradiction");
   }
+  if (clock.contains("clock_off")) lines += "\nWRONG     " + text(clock, "clock_off");
   if (clock.contains("takeover_delay_ns")) {
     lines += "\ncosts     after a holder has died, its locks are free up to " +
              format_duration(number(clock, "takeover_delay_ns")) + " later than by an exact clock";

@@ -273,9 +273,9 @@ int clocks_by_admin(const ClusterSettings& settings, const Report& report) {
                       "  may be wrong " + text(found, "faulty_max");
   for (const json& clock : member(found, "clocks")) {
     lines += "\nnode " + text(clock, "node") + "  " + text(clock, "member") + "  " +
-             text(clock, "state") + "  " + text(clock, "stage") + "  " + text(clock, "verdict") +
-             "  offset " + format_duration(number(clock, "offset_ns")) + "  half width " +
-             format_duration(number(clock, "half_width_ns"));
+             text(clock, "state") + "  stage " + text(clock, "stage") + "  verdict " +
+             text(clock, "verdict") + "  offset " + format_duration(number(clock, "offset_ns")) +
+             "  half width " + format_duration(number(clock, "half_width_ns"));
     if (clock.contains("weight"))
       lines += formatted("  weight %.0f%%", 100 * clock.value("weight", 0.0));
     if (clock.contains("round_trip_ns")) {
@@ -320,7 +320,9 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
             " hands its slots over, and takes none until `driftlock cluster undrain`.\n"
             "That needs etcd: stop the node only after `driftlock cluster settled --wait 60s`";
   }
-  if (action == "undrain") lines = node + " takes slots again";
+  if (action == "undrain")
+    lines =
+        node + " takes slots again, unless `driftlock status` names a fault of its clock or disk";
   if (action == "move")
     lines = "moving " + counted(number(answer.value(), "moving"), "slot") + " to node " +
             text(answer.value(), "to");

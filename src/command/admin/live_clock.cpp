@@ -29,7 +29,7 @@ std::string utc_text(const json& clock, Nanoseconds ago_ns, bool fraction) {
 }
 
 std::string describe_since(const json& clock) {
-  const bool synchronized = clock.contains("synchronized_age_ns");
+  const bool synchronized = clock.contains("synchronized_age_ns") && !clock.contains("clock_off");
   const char* age = synchronized ? "synchronized_age_ns" : "state_age_ns";
   std::string line = "\nstate     " + (synchronized ? "synchronized" : text(clock, "state")) +
                      " for " + span(clock, age);

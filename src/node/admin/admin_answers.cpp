@@ -127,6 +127,16 @@ json status_answer(const NodeView& view, const json& question, const std::string
   return answer;
 }
 
+// The bound of a clock that the other nodes have outvoted is theirs, and does not show its error.
+json judged_clock_answer(const NodeView& view) {
+  json answer = clock_answer(view.clock);
+  for (const Problem& problem : judge_health(view)) {
+    if (problem.peer == 0 && std::string_view(problem.cause) == "clock_off")
+      answer["clock_off"] = problem.text;
+  }
+  return answer;
+}
+
 json peer_clock_answer(const GossipReport::Clock& clock) {
   constexpr const char* kVerdicts[] = {"used", "silent", "false", "improbable"};
   json answer{{"node", clock.id},
@@ -322,7 +332,7 @@ constexpr AdminCommand kAdminCommands[] = {
                            clients_list_answer(a.view.for_holds(), a.question));
      }},
     {"times", always, [](const Asked& a) { return times_answer(a.view, a.question); }},
-    {"clock", always, [](const Asked& a) { return clock_answer(a.view.clock); }},
+    {"clock", always, [](const Asked& a) { return judged_clock_answer(a.view); }},
     {"clocks", always, [](const Asked& a) { return clocks_answer(a.view); }},
     {"predict", [](const json& question) { return !question.contains("mode"); },
      [](const Asked& a) { return predict_answer(a.view, a.question); }},

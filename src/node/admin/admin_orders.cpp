@@ -1,5 +1,7 @@
 #include "src/node/admin/admin_orders.hpp"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <thread>
 
@@ -183,6 +185,14 @@ json reload_keys_answer(const NodeView& view) {
 json rehearse_answer(const NodeView& view, const json& question) {
   if (view.rehearsal == nullptr) {
     return {{"error", "faults can be set where clock.source = \"simulated\""}};
+  }
+  constexpr std::array kFaults{"unreadable", "unsynchronized", "offset_ns",
+                               "drift_ppb",  "noise_ns",       "max_error_ns"};
+  const auto is_asked = [&question](const char* name) { return question.contains(name); };
+  if (question.size() > 1 + question.count("scope") && std::ranges::none_of(kFaults, is_asked)) {
+    return {{"error",
+             "no such fault; there are unreadable, unsynchronized, offset_ns, drift_ppb, noise_ns "
+             "and max_error_ns"}};
   }
   SimulatedFaults faults = view.rehearsal->faults();
   faults.unreadable = question.value("unreadable", faults.unreadable);

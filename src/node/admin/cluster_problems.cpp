@@ -22,7 +22,10 @@ Problem silence_of(const ClusterReport::NodeLine& node) {
   const std::string id = std::to_string(node.record.id);
   return {"node_silent", node.slots != 0 ? Weight::kStopsLocks : Weight::kWarning,
           "node " + id + " (" + node.record.name + ") is silent",
-          "start it; if it is gone for good: driftlock cluster remove " + id, node.record.id};
+          "start it, or check its clock and network; if it is gone for good: driftlock cluster "
+          "remove " +
+              id,
+          node.record.id};
 }
 
 Problems why_not_serving(const ClusterReport& report, const ClockReading& now) {
@@ -160,7 +163,10 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
     problems.push_back(
         {"node_stopped", Weight::kWarning,
          "node " + std::to_string(id) + " is stopped, and still counts when a majority is needed",
-         "start it; if it is gone for good: driftlock cluster remove " + std::to_string(id), id});
+         "start it, or check its clock and network; if it is gone for good: driftlock cluster "
+         "remove " +
+             std::to_string(id),
+         id});
   }
   judge_etcd(report, now, problems);
 }
