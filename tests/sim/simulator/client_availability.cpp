@@ -24,7 +24,8 @@ void SimClient::check_wait(const Task& task, const client::Completion& completio
 void SimClient::look_at_own(Task& task, std::size_t index) {
   const Hold& hold = *task.holds.front();
   if (!hold.believed()) {
-    if (!plan_.is_healthy) return release(task);
+    // A grant that was on its way when the program closed its client ends with that close.
+    if (!plan_.is_healthy || task.called_ns <= reopened_ns_) return release(task);
     return events_.violate("availability", "client " + std::to_string(plan_.index) + " has lost k" +
                                                std::to_string(hold.key));
   }
