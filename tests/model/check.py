@@ -58,6 +58,8 @@ RUNS = [
         "NO_EARLIER_ROSTER", "NO_ANY_TERM", "NO_NEW_WORD", "NO_UNCHANGED_ROSTER", "NO_LISTED_RESUME")),
     Run("givers"),
     *(Run("givers", guard, False) for guard in ("NO_EARLIER_COPY", "NO_AWAITED_FROM", "NO_STAND_IN")),
+    Run("cut_off"),
+    *(Run("cut_off", guard, False) for guard in ("NO_RECORDED_LIMIT", "NO_ASKED_RECORD", "NO_OWN_COPY")),
     Run("leaving"),
     *(Run("leaving", guard, False) for guard in ("NO_DRAINING", "NO_MAP_BINDING", "NO_INCARNATION_BINDING")),
     Run("one_id"),
