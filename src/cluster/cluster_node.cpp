@@ -132,6 +132,7 @@ void ClusterNode::decide() {
     member_.judge_clock(verdict.may_take_over, verdict.hands_over);
   }
   if (stops_) follow_stop();
+  if (lcore_of(0).engine->options().has_standby) roster_.prepare_record(now_);
   member_.step(engines_.lease_end_wanted());
 }
 

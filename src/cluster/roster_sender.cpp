@@ -39,6 +39,28 @@ void RosterSender::received(const RosterReceipt& receipt) {
   receiver.repeats = 0;
 }
 
+void RosterSender::prepare_record(const ClockReading& now) {
+  if (!recorded_.is_wanted(now) || !owns_slots_) return recorded_.clear();
+  if (!recorded_.has(version_)) recorded_.set(version_, encode_whole());
+}
+
+std::string RosterSender::encode_whole() const {
+  constexpr std::size_t kUpdatesMax = kRecordedRosterBytesMax / (wire::kDatagramBytesMax / 4);
+  RosterUpdate head;
+  head.from = member_.self().id;
+  head.through = head.newest = version_;
+  head.slots = listed_slots();
+  head.map_version = map_version_;
+  std::vector<RosterUpdate> updates{head};
+  for (const auto& [place, each] : entries_) {
+    if (each.entry.empty()) continue;
+    if (!updates.back().has_room_for(each.entry)) updates.push_back(head);
+    if (updates.size() > kUpdatesMax) return {};
+    updates.back().entries.emplace_back(place, each.entry);
+  }
+  return encode_roster(updates);
+}
+
 std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
   take_news();
   std::vector<RosterUpdate> updates;
@@ -53,7 +75,7 @@ std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
     if (peer.record.written_ns == 0 && member_.time().shift_out() < 0)
       std::erase_if(updates, [&](const RosterUpdate& each) { return each.to == receiver.node; });
   }
-  if (receivers_.size() > member_.peers().size()) {
+  if (receivers_.size() > member_.peers().size() && !recorded_.oldest()) {
     std::erase_if(receivers_, [this](const auto& each) {
       return is_gone(each.second) && !is_waited_for(each.second);
     });
@@ -125,8 +147,10 @@ void RosterSender::leave_behind(const Receiver& receiver, Nanoseconds now_ns) {
 
 void RosterSender::confirm() {
   std::uint64_t kept = version_;
+  const std::uint64_t recorded = recorded_.oldest().value_or(version_);
   for (const auto& [start, receiver] : receivers_) {
     if (is_waited_for(receiver)) kept = std::min(kept, receiver.has.kept);
+    kept = std::min(kept, std::max(recorded, receiver.has.kept));
   }
   for (auto& [start, receiver] : receivers_) {
     if (receiver.has.kept < kept) receiver.awaited_from = std::max(receiver.awaited_from, kept + 1);

@@ -11,9 +11,11 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "src/cluster/member/member.hpp"
+#include "src/cluster/recorded_roster.hpp"
 #include "src/cluster/records/roster_message.hpp"
 #include "src/lock/failover/roster.hpp"
 
@@ -25,6 +27,8 @@ class RosterSender {
   RosterSender(Member& member, const std::vector<Roster*>& rosters);
 
   void received(const RosterReceipt& receipt);
+  // Call before the member may begin a renewal.
+  void prepare_record(const ClockReading& now);
   // Collects the lcores' changes, confirms the acknowledged ones, and returns the updates to send.
   [[nodiscard]] std::vector<RosterUpdate> step(const ClockReading& now);
   // TAI (`middle`) at which step() is wanted at the latest.
@@ -65,6 +69,7 @@ class RosterSender {
 
   void take_news();
   [[nodiscard]] ListedSlots listed_slots() const;
+  [[nodiscard]] std::string encode_whole() const;
   void confirm();
   void leave_behind(const Receiver& receiver, Nanoseconds now_ns);
   [[nodiscard]] bool is_gone(const Receiver& receiver) const;
@@ -74,6 +79,7 @@ class RosterSender {
   [[nodiscard]] RosterUpdate update_after(std::uint64_t version, const Receiver& receiver) const;
 
   Member& member_;
+  RecordedRoster recorded_{member_};
   std::vector<Source> sources_;
   std::uint64_t version_ = 0;
   std::map<RosterPlace, Versioned> entries_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "src/base/mark.hpp"
+#include "src/cluster/deadlines.hpp"
 
 namespace driftlock::cluster {
 namespace {
@@ -87,6 +88,10 @@ std::vector<Standby::Window> Standby::step(const ClockReading& now) {
       break;
     }
     if (copy == nullptr) copy = whole_copy(loss.node, now);
+    const std::optional<Snapshot> recorded =
+        copy == nullptr ? recorded_copy(loss.node, now) : std::nullopt;
+    DRIFTLOCK_MARK("goes-by-a-recorded-roster", recorded.has_value());
+    if (recorded) copy = &*recorded;
     if (copy != nullptr) {
       loss.roster = {{}, copy->slots, copy->map_version};
       for (const auto& [place, entry] : copy->entries) loss.roster->sessions.push_back(entry);
@@ -140,36 +145,65 @@ void Standby::note_losses(const SlotMap& map, const ClockReading& now) {
   }
 }
 
-// The roster as it was until its node saw the map of `loss`, if that node has changed it since.
-const Standby::Snapshot* Standby::copy_before(const Loss& loss) const {
-  const auto peer = member_.peers().find(loss.node);
-  const auto found = copies_.find(loss.node);
-  if (peer == member_.peers().end() || found == copies_.end() || member_.take_over().retires())
-    return nullptr;
-  const Copy& copy = found->second;
-  if (!copy.earlier || copy.start != peer->second.record.start) return nullptr;
-  const bool fits =
-      copy.earlier->map_version < loss.map_version && loss.map_version <= copy.latest.map_version;
-  return fits ? &*copy.earlier : nullptr;
-}
-
-// A copy is whole if its node has granted nothing without this node's receipt. A copy from before
-// an outage is not trusted, since a restore may have made the record match it.
-const Standby::Snapshot* Standby::whole_copy(NodeId node, const ClockReading& now) const {
+// Of the incarnation that has the node's record.
+const Standby::Copy* Standby::copy_of(NodeId node) const {
   const auto peer = member_.peers().find(node);
   const auto copy = copies_.find(node);
   if (peer == member_.peers().end() || copy == copies_.end() || member_.take_over().retires())
     return nullptr;
-  const NodeRecord& record = peer->second.record;
-  const Snapshot& snapshot = copy->second.latest;
-  const Nanoseconds end_ns = snapshot.record_end_ns;
-  const bool is_whole = peer->second.mod_revision != 0 && record.start == copy->second.start &&
-                        record.renewal() <= end_ns;
-  Nanoseconds since_ns = saturating_add(saturating_add(end_ns, record.shift_ns), -record.spread_ns);
+  return copy->second.start == peer->second.record.start ? &copy->second : nullptr;
+}
+
+// The roster as it was until its node saw the map of `loss`, if that node has changed it since.
+const Standby::Snapshot* Standby::copy_before(const Loss& loss) const {
+  const Copy* const copy = copy_of(loss.node);
+  if (copy == nullptr || !copy->earlier) return nullptr;
+  const bool fits =
+      copy->earlier->map_version < loss.map_version && loss.map_version <= copy->latest.map_version;
+  return fits ? &*copy->earlier : nullptr;
+}
+
+// A copy from before an outage is not trusted, since a restore may have made the record match it.
+bool Standby::is_recent(const Snapshot& snapshot, const NodeRecord& record,
+                        const ClockReading& now) const {
+  Nanoseconds since_ns =
+      saturating_add(saturating_add(snapshot.record_end_ns, record.shift_ns), -record.spread_ns);
   if (record.spread_ns != 0) since_ns = std::max(since_ns, snapshot.renewed_at_ns);
-  const bool is_recent = since_ns > outage_ns_ ||
-                         now.tai.earliest <= saturating_add(since_ns, restore_ns(record.grace_ns));
-  return is_whole && is_recent ? &snapshot : nullptr;
+  return since_ns > outage_ns_ ||
+         now.tai.earliest <= saturating_add(since_ns, restore_ns(record.grace_ns));
+}
+
+// A copy is whole if its node has granted nothing without this node's receipt.
+const Standby::Snapshot* Standby::whole_copy(NodeId node, const ClockReading& now) const {
+  const Copy* const copy = copy_of(node);
+  if (copy == nullptr) return nullptr;
+  const PeerState& peer = member_.peers().at(node);
+  const bool is_whole =
+      peer.mod_revision != 0 && peer.record.renewal() <= copy->latest.record_end_ns;
+  return is_whole && is_recent(copy->latest, peer.record, now) ? &copy->latest : nullptr;
+}
+
+// The newer of the roster in the node's record and the copy. A standby that has restarted may have
+// acknowledged a later change than the record has, so it needs a copy too.
+std::optional<Standby::Snapshot> Standby::recorded_copy(NodeId node,
+                                                        const ClockReading& now) const {
+  const Copy* const copy = copy_of(node);
+  if (copy == nullptr || copy->version == 0) return std::nullopt;
+  const PeerState& peer = member_.peers().at(node);
+  std::vector<RosterUpdate> updates = decode_roster(peer.record.roster);
+  if (updates.empty() || peer.mod_revision == 0) return std::nullopt;
+  Snapshot snapshot = copy->latest;
+  if (const RosterUpdate& head = updates.front(); head.newest > copy->version) {
+    snapshot.slots = head.slots;
+    snapshot.map_version = head.map_version;
+    snapshot.entries.clear();
+    for (RosterUpdate& update : updates) {
+      update = later_by(std::move(update), peer.record.shift_ns);
+      snapshot.entries.insert(update.entries.begin(), update.entries.end());
+    }
+  }
+  snapshot.record_end_ns = peer.record.renewal();
+  return is_recent(snapshot, peer.record, now) ? std::optional(std::move(snapshot)) : std::nullopt;
 }
 
 bool Standby::Loss::lists(std::uint16_t slot) const {

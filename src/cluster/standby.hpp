@@ -84,6 +84,10 @@ class Standby {
 
   void follow_map(const ClockReading& now);
   void note_losses(const SlotMap& map, const ClockReading& now);
+  [[nodiscard]] const Copy* copy_of(NodeId node) const;
+  [[nodiscard]] bool is_recent(const Snapshot& snapshot, const NodeRecord& record,
+                               const ClockReading& now) const;
+  [[nodiscard]] std::optional<Snapshot> recorded_copy(NodeId node, const ClockReading& now) const;
   [[nodiscard]] const Snapshot* copy_before(const Loss& loss) const;
   [[nodiscard]] const Snapshot* whole_copy(NodeId node, const ClockReading& now) const;
   [[nodiscard]] std::optional<Losses> losses_before(const Loss& loss, std::uint16_t slot) const;

@@ -58,6 +58,11 @@ void Tenure::renew_soon() {
   if (!std::exchange(due_.renewal, true)) context_.wake(due_.request_ns);
 }
 
+void Tenure::renew_now() {
+  due_.request_ns = kLongAgo;
+  renew_soon();
+}
+
 // A peer that was stopped in order has no record. It may come back to a node that has died.
 std::uint16_t Tenure::majority_to_record(const ClockReading& now) const {
   const auto has_died = [&](const auto& each) {

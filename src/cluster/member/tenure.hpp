@@ -4,6 +4,9 @@
 // Invariant: a node whose lease has lapsed, or that yields, serves nothing.
 #pragma once
 
+#include <string>
+#include <utility>
+
 #include "src/cluster/member/epoch_quorum.hpp"
 #include "src/cluster/member/ownership_lease.hpp"
 #include "src/cluster/member/store_requests.hpp"
@@ -37,6 +40,10 @@ class Tenure {
   void consider_renewal(const ClockReading& now);
   // The next renewal is written to the coordinator, though the peers' promises would carry on.
   void renew_soon();
+  // The same, without the pause between two renewals.
+  void renew_now();
+  // For the records that are written from now on.
+  void record_roster(std::string roster) { self_.roster = std::move(roster); }
   CoordinatorRequest& write_record(Purpose purpose, const ClockReading& now);
   void record_was_written(const PendingRequest& asked, std::int64_t revision,
                           const ClockReading& now);

@@ -53,6 +53,7 @@ std::string long_name(const NodeRecord& record) {
   if (record.keeps_locks && record.written_ns != 0) {
     more.put(record.written_ns).put(record.shift_ns).put(record.spread_ns);
     if (record.tokens_end != 0) more.put(record.tokens_end);
+    if (record.tokens_end != 0 && !record.roster.empty()) more.text(record.roster);
   }
   Writer ipv6;
   for (const auto field : kIpv6Fields) {
@@ -79,6 +80,7 @@ bool shorten_name(NodeRecord& record) {
       if (reader.left() != 0) *field = reader.get<Nanoseconds>();
     }
     if (reader.left() != 0) record.tokens_end = reader.get<std::uint64_t>();
+    if (reader.left() != 0) record.roster = reader.text();
     // A later version may add fields.
     return !reader.failed() && record.standing_ns >= 0 && record.spread_ns >= 0 &&
            record.shift_ns != kLongAgo;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/cluster/records/bytes.hpp"
 #include "src/cluster/records/peer_message.hpp"
 #include "src/cluster/records/slot_bits.hpp"
 #include "src/wire/generated/peer_records.hpp"
@@ -159,6 +160,28 @@ std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> dat
   // An earlier release sends neither, or pads with zeros.
   if (take_record(body, update.map_version)) take_record(body, update.awaited_from);
   return update;
+}
+
+std::string encode_roster(std::span<const RosterUpdate> updates) {
+  Writer writer;
+  for (const RosterUpdate& update : updates) {
+    const std::vector<std::uint8_t> datagram = write(update, {});
+    writer.text(std::string(datagram.begin(), datagram.end()));
+  }
+  std::string bytes = writer.take();
+  return bytes.size() <= kRecordedRosterBytesMax ? bytes : std::string();
+}
+
+std::vector<RosterUpdate> decode_roster(std::string_view bytes) {
+  std::vector<RosterUpdate> updates;
+  for (Reader reader(bytes); reader.left() != 0;) {
+    const std::string piece = reader.text();
+    const std::vector<std::uint8_t> datagram(piece.begin(), piece.end());
+    std::optional<RosterUpdate> update = read_roster_update(datagram, 0);
+    if (!update) return {};
+    updates.push_back(*std::move(update));
+  }
+  return updates;
 }
 
 std::optional<RosterReceipt> read_roster_receipt(std::span<const std::uint8_t> datagram,

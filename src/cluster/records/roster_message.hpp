@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -58,6 +60,11 @@ struct RosterReceipt {
 [[nodiscard]] std::vector<std::uint8_t> write(const RosterUpdate& update, const ClockReading& now);
 [[nodiscard]] std::vector<std::uint8_t> write(const RosterReceipt& receipt,
                                               const ClockReading& now);
+// A whole roster for a node's record: its updates, each with its length. Empty if it is too long.
+inline constexpr std::size_t kRecordedRosterBytesMax = 30'000;
+[[nodiscard]] std::string encode_roster(std::span<const RosterUpdate> updates);
+// Nothing if it is damaged.
+[[nodiscard]] std::vector<RosterUpdate> decode_roster(std::string_view bytes);
 // These take any datagram between nodes, and return nothing if it is of another kind or for another
 // node.
 [[nodiscard]] std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> datagram,

@@ -162,7 +162,10 @@ CLUSTER_MUTATIONS = [
     ("grants-unconfirmed", "a session is granted a lock before the standbys know of it", [
         (SENDER, "if (is_waited_for(receiver)) kept =", "if (!MUTANT && is_waited_for(receiver)) kept =")]),
     ("roster-not-whole", "a standby goes by a copy that its owner has stopped waiting for", [
-        (STANDBY, "record.renewal() <= end_ns;", "(MUTANT || record.renewal() <= end_ns);")]),
+        (STANDBY, "&& peer.record.renewal() <= copy->latest.record_end_ns;",
+         "&& (MUTANT || peer.record.renewal() <= copy->latest.record_end_ns);")]),
+    ("recorded-roster-outrun", "an owner grants beyond the roster in its record", [
+        (SENDER, "kept = std::min(kept, std::max(recorded,", "if (!MUTANT) kept = std::min(kept, std::max(recorded,")]),
     ("quiet-locks-forgotten", "the locks of a quiet session are granted while it is silent", [
         ("src/lock/failover/reclaim_window.cpp", "if (epochs[slot_of(lock)] != 0)", "if (!MUTANT && epochs[slot_of(lock)] != 0)")]),
     ("renewals-forgotten", "a silent session is waited for until the lease end with which it was listed", [
@@ -299,6 +302,7 @@ UNIT_TESTS = {
     "acquire-overtakes-conversion": "ClientInCluster.AnAcquireStaysBehindADowngradeThatIsAskedForAgain",
     "complete-too-early": "ClientInCluster.TheSuccessorOfAFailedOwnerIsToldWhenAllIsReclaimed",
     "grants-unconfirmed": "Rosters.*",
+    "recorded-roster-outrun": "Rosters.*",
     "roster-not-whole": "Rosters.*",
     "roster-shrinks-without-lease": "Rosters.*",
     "former-session-closed": "ClientInCluster.ASessionAtTheFormerOwner*",

@@ -37,10 +37,12 @@ class Script {
   void at_one(FaultKind kind, Nanoseconds span_ns, Nanoseconds size = 0) {
     add(kind, span_ns, node_, size);
   }
-  // Half of the nodes that are cut off from their peers cannot reach the coordinator either.
+  // Half of the nodes that are cut off from their peers cannot reach the coordinator either,
+  // at once or soon after.
   void vary_cut() {
-    if (faults_.back().kind == FaultKind::kPeerCut && random_.chance(0.5))
-      at_one(FaultKind::kStoreCut, kLongNs);
+    if (faults_.back().kind != FaultKind::kPeerCut || !random_.chance(0.5)) return;
+    if (random_.chance(0.7)) wait(ms(50, 3000));
+    at_one(FaultKind::kStoreCut, kLongNs);
   }
   // Half of the nodes that die take client 0 with them: it dies too, or ends in order just then.
   // Other nodes may be restarted at once.

@@ -4,6 +4,7 @@
 #include "src/cluster/client_reach.hpp"
 #include "src/cluster/peer_channel.hpp"
 #include "src/cluster/records/bytes.hpp"
+#include "src/cluster/records/roster_message.hpp"
 #include "src/lock/failover/hearing_clients.hpp"
 #include "src/node/etcd/etcd_space.hpp"
 #include "tests/unit/cluster/cluster_world.hpp"
@@ -88,6 +89,22 @@ TEST(NodeRecord, EarlierVersionsReadTheStandingAsTheLease) {
   EXPECT_EQ(cluster::decode_node_record(bytes).value(), record);
   EXPECT_EQ(cluster::Reader(std::string_view(bytes).substr(bytes.size() - 32)).get<Nanoseconds>(),
             120);
+}
+
+TEST(NodeRecord, OfFormat13HasNoRoster) {
+  cluster::NodeRecord record{
+      .id = 3, .name = "n", .keeps_locks = true, .written_ns = 1, .tokens_end = 2};
+  const std::string format_13 =
+      "n more=0000000000000000000000000000000000000001"
+      "0100000000000000000000000000000000000000000000000200000000000000";
+  ASSERT_EQ(cluster::Reader(std::string_view(cluster::encode(record)).substr(6)).text(), format_13);
+  EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value(), record);
+  record.roster = "ab";
+  EXPECT_EQ(cluster::Reader(std::string_view(cluster::encode(record)).substr(6)).text(),
+            format_13 + "02006162");
+  record.roster.assign(cluster::kRecordedRosterBytesMax, '\xff');
+  EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value(), record);
+  EXPECT_TRUE(cluster::decode_roster(record.roster).empty());
 }
 
 TEST(NodeRecord, OfFormat4HasNoMajority) {

@@ -39,6 +39,7 @@ class Rosters : public ::testing::Test {
       const ClockReading now = world_.reading(world_.node(0));
       if (world_.node(0).running) {
         roster_.turn(now, [](std::uint16_t) { return true; });
+        sender_.prepare_record(now);
         for (const RosterUpdate& update : sender_.step(now)) deliver(write(update, now));
       }
       for (Standby::Window& window : standby_.step(now)) windows_.push_back(std::move(window));
@@ -59,6 +60,11 @@ class Rosters : public ::testing::Test {
     for (std::size_t name = 0; name <= kAskedMax; ++name)
       EXPECT_FALSE(roster_.admit(session, name, kName));
     return session;
+  }
+  void cut_from_peers() {
+    is_lost_ = [] { return true; };
+    world_.node(0).reaches_peers = false;
+    run(500 * kMillisecond);
   }
   void fail_owner() {
     world_.node(0).running = false;
@@ -128,6 +134,47 @@ TEST_F(Rosters, AStandbyThatIsLeftBehindKnowsItByTheRecord) {
   EXPECT_EQ(sender_.standbys(), 0U);
   fail_owner();
   EXPECT_TRUE(windows_.empty());
+}
+
+TEST_F(Rosters, AnOwnerThatNoPeerHearsLeavesItsRosterInItsRecord) {
+  cut_from_peers();
+  const std::uint32_t session = busy_session();
+  run(3 * world_.options.renew_ns);
+  EXPECT_TRUE(roster_.is_confirmed(session));
+  fail_owner();
+  ASSERT_EQ(windows_.size(), 1U);
+  EXPECT_EQ(windows_[0].sessions, 1U);
+}
+
+TEST_F(Rosters, ItConfirmsNothingThatNeitherItsRecordNorItsStandbyHas) {
+  cut_from_peers();
+  world_.node(0).reaches_store = false;
+  const std::uint32_t session = busy_session();
+  run(50 * kMillisecond);
+  EXPECT_FALSE(roster_.is_confirmed(session));
+  is_lost_ = [] { return false; };
+  run(kSecond);
+  EXPECT_TRUE(roster_.is_confirmed(session));
+}
+
+TEST_F(Rosters, AfterTheGraceItsRecordHasNoRosterAndNothingWaitsForIt) {
+  cut_from_peers();
+  ASSERT_FALSE(world_.member(1).peers().at(1).record.roster.empty());
+  run(world_.options.grace_ns);
+  EXPECT_TRUE(world_.member(1).peers().at(1).record.roster.empty());
+  const std::uint32_t session = busy_session();
+  run(2 * kMillisecond);
+  EXPECT_TRUE(roster_.is_confirmed(session));
+}
+
+TEST_F(Rosters, ARosterThatIsTooLongForARecordIsLeftOut) {
+  for (int i = 0; i < 1000; ++i) busy_session();
+  run(100 * kMillisecond);
+  is_lost_ = [] { return true; };
+  world_.node(0).reaches_peers = false;
+  run(200 * kMillisecond);
+  EXPECT_TRUE(world_.member(0).self().roster.empty());
+  EXPECT_EQ(world_.served(0), kSlotCount / 2);
 }
 
 // A client that knows of the take-over may end its session at the former owner.
