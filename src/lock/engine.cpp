@@ -270,6 +270,17 @@ void Engine::acquire_group(std::uint32_t session, const wire::AcquireGroupReques
   }
 }
 
+// The answer that had the early grant was probably lost. If the slot moved, nobody would free it.
+[[gnu::noinline]] void Engine::recall_missed_grant(std::uint32_t session, const Request& release,
+                                                   const ClockReading& now) {
+  if (!ledger_.options.has_peers || !names_lock(release)) return;
+  const LockKey name = lock_named_by(release);
+  const std::uint32_t lock = ledger_.locks.find(ledger_.locks.hash(name), name);
+  const std::uint32_t claim = lock == kNil ? kNil : claims_.early.on(lock);
+  if (claim != kNil && ledger_.locks.claim(claim).session == session)
+    claims_.early.want_back(lock, now);
+}
+
 bool Engine::admit(std::uint32_t session_index, const Request& request, std::uint32_t digest,
                    const RequestContext& context, Reply& reply) {
   const Session& session = ledger_.sessions.at(session_index);
@@ -289,6 +300,8 @@ bool Engine::admit(std::uint32_t session_index, const Request& request, std::uin
       reply.status = Status::kFalseRepeat;
     } else {
       answers_.write(session_index, request.slot, slot, reply);
+      if (request.op == Op::kRelease && (request.flags & wire::kGrantAgain) != 0)
+        recall_missed_grant(session_index, request, context.now);
     }
     return false;
   }

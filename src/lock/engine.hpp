@@ -244,6 +244,8 @@ class Engine {
       queues_.end_all(lock, wire::Status::kMoving);
       queues_.serve(now);
       if (!locks().in_use(lock)) return;
+      // The client may have missed an early grant, and the next owner cannot recall it.
+      claims_.early.want_back(lock, now);
       HandedClaim claim;
       for (std::uint32_t i = locks().first_holder(lock); i != kNil; i = locks().next_holder(i)) {
         if (transfers_.describe(lock, i, claim)) visit(claim, locks().claim(i).session);
@@ -290,6 +292,8 @@ class Engine {
                                           const ClockReading& now) const;
   void grant_again(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
                    const ClockReading& now, wire::Reply& reply);
+  void recall_missed_grant(std::uint32_t session, const wire::Request& release,
+                           const ClockReading& now);
   // Whether the request is fresh; if not, `reply` is its answer.
   [[nodiscard]] bool admit(std::uint32_t session, const wire::Request& request,
                            std::uint32_t digest, const RequestContext& context, wire::Reply& reply);

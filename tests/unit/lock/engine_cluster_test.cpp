@@ -278,6 +278,44 @@ TEST_F(ClusterEngine, WhatIsTakenInIsHeldUntilItIsReclaimedOrItsLeasesAreOver) {
   EXPECT_EQ(acquire(client, "a").status, Status::kOk);
 }
 
+// The next owner cannot recall it, and would keep the lock for a client that does not know of it.
+class MissedEarlyGrant : public ClusterEngine {
+ protected:
+  MissedEarlyGrant() {
+    node_->set_grants_again(GrantsAgain::kSticky);
+    for (int turn = 0; turn < 10 && early_ == 0; ++turn) {
+      const std::uint64_t token = acquire(client_, "a").token;
+      release_ = numbered(client_, Op::kRelease, "a", 0);
+      wire::as<wire::ReleaseRequest>(release_).token = token;
+      release_.flags = wire::kGrantAgain;
+      early_ = send(client_, release_).token;
+    }
+  }
+  void expect_recall() {
+    ASSERT_NE(early_, 0U);
+    const Reply recall = pushed();
+    EXPECT_EQ(recall.op, Op::kRecall);
+    EXPECT_EQ(std::uint64_t{recall.token}, early_);
+  }
+
+  Client client_ = open();
+  Request release_;
+  std::uint64_t early_ = 0;
+};
+
+TEST_F(MissedEarlyGrant, IsRecalledIfTheReleaseIsRepeated) {
+  ASSERT_TRUE(nothing_pushed());
+  EXPECT_EQ(send(client_, release_).status, Status::kOk);
+  expect_recall();
+}
+
+TEST_F(MissedEarlyGrant, IsRecalledAtAHandOver) {
+  duty("a").state = DutyState::kMoving;
+  for (std::uint32_t at = 0; at < node_->locks().locks_max();)
+    at = node_->hand_over(at, 4, reading(), [](const HandedClaim&, std::uint32_t) {});
+  expect_recall();
+}
+
 // Found by driftlock-sim --nodes 3: its client lost the lock, and nobody could take it.
 TEST_F(ClusterEngine, AHolderIsKnownByItsTokenOfBeforeAConversionItMayNotHaveHeardOf) {
   Client client = open();
