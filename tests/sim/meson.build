@@ -60,6 +60,7 @@ foreach name, options : {
   'accuser_was_wrong_itself': '--seed 27103656 --nodes 3 --compare',
   'overlong_hold_seems_to_move': '--seed 104 --nodes 2 --faults move,reorder --often 20',
   'bound_narrows_before_a_hand_over': '--seed 27300898 --nodes 3 --faults all --lose-state --kept-locks',
+  'reclaim_at_an_owner_with_an_older_map': '--seed 29704707 --nodes 5 --faults all',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')

@@ -38,6 +38,9 @@ class OwnerMap {
   [[nodiscard]] bool may_have_changed_since(std::size_t slot, std::uint32_t version) const {
     return version < learned_with_[slot];
   }
+  [[nodiscard]] std::uint32_t learned_with(std::size_t slot) const {
+    return std::min(learned_with_[slot], version());
+  }
   // Whether the slot has got a new epoch since the last forget_changes().
   [[nodiscard]] bool has_changed(std::size_t slot) const { return reowned_[slot]; }
   void forget_changes() { reowned_.reset(); }

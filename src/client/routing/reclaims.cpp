@@ -200,7 +200,11 @@ void Reclaims::rehome(const MovingLock& lock, const LocalTime& now) {
   Link& link = router_.reach(owner, now);
   link.was_asked_for_locks = true;
   link.touch().hurry(now);
-  link.touch().adopt(lock, now);
+  MovingLock moved = lock;
+  if (router_.map().version() != 0)
+    moved.moved_under =
+        router_.map().learned_with(slot_of({lock.record.namespace_id, lock.record.key_bytes()}));
+  link.touch().adopt(moved, now);
 }
 
 // Where no owner is known nobody can be told: its lease's end is then the lock's.

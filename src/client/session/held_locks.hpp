@@ -44,6 +44,7 @@ struct HeldLock {
   std::uint32_t used_after_us = 0;
   std::uint32_t granted_under = 0;    // the map version in its grant; 0: not known
   std::uint32_t reclaimed_under = 0;  // the map version in the answer to its last reclaim
+  std::uint32_t moved_under = 0;      // see MovingLock
 };
 
 // A lock on its way from one owner's session to another's.
@@ -56,6 +57,7 @@ struct MovingLock {
   std::shared_ptr<LockView> view;
   std::vector<std::uint64_t> former_tokens = {};  // its holder may use them
   bool asked_before = false;                      // its release was already sent to an owner
+  std::uint32_t moved_under = 0;  // the first map that showed the client its slot's epoch
 };
 
 class HeldLocks {

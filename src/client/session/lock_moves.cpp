@@ -25,7 +25,9 @@ void LockMoves::adopt(const MovingLock& lock, const LocalTime& now) {
     outcomes_.tell_revoked(lock.token);
     return;
   }
-  ask(lock.token, held_.add(lock), now);
+  HeldLock& held = held_.add(lock);
+  held.moved_under = lock.moved_under;
+  ask(lock.token, held, now);
 }
 
 void LockMoves::ask(std::uint64_t token, HeldLock& held, const LocalTime& now) {
@@ -81,6 +83,13 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
   if (taken_up && standing == Standing::kSuspended && (flight.record.flags & wire::kResumes) == 0) {
     DRIFTLOCK_MARK("suspended-during-a-reclaim", true);
     ask(token, *held, now);
+    return false;
+  }
+  // The owner has not seen the slot's new epoch yet, and will drop the hold when it does.
+  if (taken_up && wanted && reply.map_version != 0 && reply.map_version < held->moved_under) {
+    HeldLock moving = *held;
+    held_.erase(token);
+    return_or_release(token, std::move(moving), now);
     return false;
   }
   if (taken_up && wanted) {
