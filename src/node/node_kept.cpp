@@ -6,6 +6,24 @@
 #include "src/node/state/left_kept.hpp"
 
 namespace driftlock {
+namespace {
+
+// Those that are not loaded yet, and those that the node has brought for any slot.
+std::vector<std::string> kept_outside_engines(const cluster::ClusterNode& node) {
+  std::vector<std::string> records = node.kept_loader().unloaded();
+  for (const auto& [key, change] : node.kept_writer().unwritten()) {
+    if (change.is_brought && !change.record.empty()) records.push_back(change.record);
+  }
+  return records;
+}
+
+// Sizes and holds that may be resumed matter only while leases run.
+bool ends_with_leases(const std::string& record) {
+  const StoredHold hold = cluster::decode_stored_hold(record).value();
+  return hold.until_ns == 0 && hold.value.empty();
+}
+
+}  // namespace
 
 Status Node::read_kept() {
   const std::string& directory = life_->directory();
@@ -32,23 +50,23 @@ void Node::leave_kept() const {
   if (!kept_at_stop_.empty()) return;
   const ClusterReport report = cluster_->report();
   const ClockReading now = clock_->now();
-  std::vector<std::string> records;
+  const cluster::ClusterNode& node = cluster_->stopped_node();
+  std::vector<std::string> records = kept_outside_engines(node);
   for (const auto& lcore : lcores_) {
     lcore->engine->kept().store_all();
     for (KeptChange change; lcore->engine->kept().take_change(change, now);) {
       const cluster::SlotEntry& slot = report.map.slots[slot_of(change.hold.name())];
       const bool is_current = slot.owner.node == report.self && slot.epoch == change.epoch;
-      const bool only_resumes = change.hold.until_ns == 0 && change.hold.value.empty();
-      if (is_current && !change.is_deleted && !only_resumes)
-        records.push_back(cluster::encode(change.hold));
+      if (is_current && !change.is_deleted) records.push_back(cluster::encode(change.hold));
     }
   }
-  if (records.empty()) return;
-  if (const Status written = write_left_kept(life_->directory(), std::move(records));
-      !written.ok()) {
-    log_line(LogLevel::kWarning, "the kept locks are only in etcd: start this node with that etcd",
-             {{"trouble", written.error().message}});
-  }
+  std::erase_if(records, ends_with_leases);
+  Status saved = records.empty() ? done() : write_left_kept(life_->directory(), std::move(records));
+  if (saved.ok() && node.kept_loader().has_unread_slots())
+    saved = Error{"the node stops before it has read those of its newest slots"};
+  if (saved.ok()) return;
+  log_line(LogLevel::kWarning, "the kept locks are only in etcd: start this node with that etcd",
+           {{"trouble", saved.error().message}});
 }
 
 }  // namespace driftlock

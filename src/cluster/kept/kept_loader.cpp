@@ -41,25 +41,48 @@ bool KeptLoader::must_wait(const ClockReading& now) const {
 
 std::vector<CoordinatorRequest> KeptLoader::step(const ClockReading& now) {
   std::erase_if(found_, [this](const auto& each) { return !owns(each.first, each.second.epoch); });
+  std::erase_if(early_, [this](const auto& each) { return !owns(each.first, each.second.epoch); });
   if (!brought_.empty()) take_brought();
   deadlines_.turn(later_by(now, now.jumped_ahead_ns));
-  is_paused_ = !member_.is_member() || now.state == ClockState::kLost || must_wait(now) ||
-               !is_due(failed_at_ns_, kReadRetryNs, now);
-  if (is_paused_) return {};
-  const bool lacked_room = std::exchange(lacks_room_, false);
-  for (std::size_t i = 0; i < engines_.all().size() && !found_.empty(); ++i) load(i, now);
-  if (lacks_room_ && !lacked_room) notes_.push_back({kNoRoomForKeptText, true});
-  std::vector<CoordinatorRequest> requests = begin_reads();
+  const bool can_read = member_.is_member() && now.state != ClockState::kLost &&
+                        is_due(failed_at_ns_, kReadRetryNs, now);
+  is_paused_ = !can_read || must_wait(now);
+  if (!can_read) return {};
+  if (!is_paused_) load_all(now);
+  std::vector<CoordinatorRequest> requests = begin_reads(is_paused_);
   std::ranges::move(std::exchange(next_pages_, {}), std::back_inserter(requests));
   for (CoordinatorRequest& request : requests) request.page_keys = page_keys_;
   if (lacks_room_) failed_at_ns_ = now.tai.latest;
   return requests;
 }
 
-std::vector<CoordinatorRequest> KeptLoader::begin_reads() {
-  SlotSet wanted = engines_.awaiting_kept();
+void KeptLoader::load_all(const ClockReading& now) {
+  const bool lacked_room = std::exchange(lacks_room_, false);
+  for (std::size_t i = 0; i < engines_.all().size() && !found_.empty(); ++i) load(i, now);
+  if (lacks_room_ && !lacked_room) notes_.push_back({kNoRoomForKeptText, true});
+}
+
+std::vector<std::string> KeptLoader::unloaded() const {
+  std::vector<std::string> records;
+  for (const auto* slots : {&early_, &found_}) {
+    for (const auto& [slot, found] : *slots)
+      records.insert(records.end(), found.records.begin(), found.records.end());
+  }
+  return records;
+}
+
+SlotSet KeptLoader::unread(bool counts_early_reads) const {
+  SlotSet slots = engines_.awaiting_kept();
+  for (const auto& [slot, found] : found_) slots.reset(slot);
+  if (counts_early_reads) {
+    for (const auto& [slot, found] : early_) slots.reset(slot);
+  }
+  return slots;
+}
+
+std::vector<CoordinatorRequest> KeptLoader::begin_reads(bool are_early) {
+  SlotSet wanted = unread(are_early);
   if (wanted.none()) return {};
-  for (const auto& [slot, found] : found_) wanted.reset(slot);
   for (const auto& [id, read] : reads_) {
     for (const auto& [slot, epoch] : read.asked) {
       if (owns(slot, epoch)) wanted.reset(slot);
@@ -74,6 +97,7 @@ std::vector<CoordinatorRequest> KeptLoader::begin_reads() {
     if (std::string name = keys_.kept_near(slot); names.empty() || names.back() != name)
       names.push_back(std::move(name));
     reads_[last_id_].asked[slot] = member_.map().slots[slot].epoch;
+    reads_[last_id_].is_early = are_early;
   }
   return requests;
 }
@@ -128,16 +152,18 @@ void KeptLoader::answered(const CoordinatorAnswer& answer, const ClockReading& n
 
 void KeptLoader::take_records(const Read& read) {
   is_failing_ = false;
+  std::map<std::uint16_t, Found>& slots = read.is_early ? early_ : found_;
   Epochs opened;
   for (const auto& [slot, epoch] : read.asked) {
     if (!owns(slot, epoch) || !engines_.awaiting_kept()[slot]) continue;
     opened[slot] = epoch;
-    found_[slot] = {epoch, {}};
+    early_.erase(slot);
+    slots[slot] = {epoch, {}};
   }
   // What this node has brought is newer than what is stored.
   for (const auto& [key, change] : writer_.unwritten()) {
     if (change.is_brought && !change.record.empty() && opened.contains(change.slot))
-      found_[change.slot].records.push_back(change.record);
+      slots[change.slot].records.push_back(change.record);
   }
   for (const KeyValue& pair : read.pairs) {
     const Result<StoredHold> hold = decode_stored_hold(pair.value);
@@ -147,7 +173,7 @@ void KeptLoader::take_records(const Read& read) {
       const auto own = writer_.unwritten().find({hold->namespace_id, hold->token});
       const bool is_deleted =
           own != writer_.unwritten().end() && own->second.is_brought && own->second.record.empty();
-      if (!is_deleted) found_[slot].records.push_back(pair.value);
+      if (!is_deleted) slots[slot].records.push_back(pair.value);
     }
   }
 }
@@ -160,7 +186,10 @@ void KeptLoader::take_brought() {
     const std::uint16_t slot = slot_of(hold->name());
     const std::uint32_t epoch = member_.map().slots[slot].epoch;
     if (!member_.is_member() || !owns(slot, epoch)) return true;
-    if (engines_.awaiting_kept()[slot] && !found_.contains(slot)) return reads_.empty();
+    if (engines_.awaiting_kept()[slot] && !found_.contains(slot)) {
+      if (reads_.empty() && early_.contains(slot)) early_[slot].records.push_back(record);
+      return reads_.empty();
+    }
     found_[slot].epoch = epoch;
     found_[slot].records.push_back(record);
     return true;

@@ -108,6 +108,9 @@ class ClusterThread final : private cluster::ClusterHost {
   // Gives the slots away first, for cluster.drain_ms at most, and writes that the node is gone.
   void stop();
 
+  // Only after stop().
+  [[nodiscard]] const cluster::ClusterNode& stopped_node() const { return node_; }
+
   // The horizon that other nodes need on this disk, to go on without etcd.
   [[nodiscard]] Nanoseconds horizon_of_peers() const {
     return horizon_of_peers_ns_.load(std::memory_order_relaxed);

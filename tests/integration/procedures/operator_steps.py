@@ -83,6 +83,10 @@ class Operator:
         self.service.ask(self._any(), "lock", name, "--wait", "40s", "--detach", "--term", "1h")
         self.kept |= {name}
 
+    def keep_locks_at_all_nodes(self):
+        for _ in range(12):
+            self.keep_lock()
+
     def revoke_key(self):
         name = self._new_name("key")
         made = self.service.ask(self._any(), "key", "add", name, "--write", "0")
@@ -173,6 +177,15 @@ class Operator:
         time.sleep(TERM_S)
         self._settle()
 
+    def replace_etcd_and_restart_all(self):
+        """The nodes stop before they have written their kept locks back."""
+        endpoints = self.service.etcd_url
+        self._lose_etcd()
+        self._use_etcd(endpoints)
+        for node in self.service.nodes.values():
+            node.wait_for("keys in etcd were deleted")
+        self.restart_all()
+
     def replace_etcd_while_all_are_stopped(self):
         """The node that stops last has all kept locks, and starts after the others have joined."""
         *others, last = numbers = self._shuffled()
@@ -186,14 +199,24 @@ class Operator:
         self._settle()
 
     def move_to_other_etcd(self):
-        """One node at a time."""
+        self._move_one_by_one(self._shuffled(), pauses_s=(0, 1, TERM_S + 1))
+
+    def move_to_other_etcd_in_haste(self):
+        """The first node stops with its slots. It brings their kept locks, and its peers wait for that."""
+        numbers = self._shuffled()
+        self.service.stop(numbers[0])
+        self._start(numbers[0], cluster__drain_ms=0)
+        self._settle()
+        self._move_one_by_one(numbers, pauses_s=(0.3,))
+
+    def _move_one_by_one(self, numbers, pauses_s):
         former = self.service.etcd
         self._use_etcd(next(each for each in ETCD_URLS if each != self.service.etcd_url))
-        for number in self._shuffled():
+        for number in numbers:
             self.service.stop(number)
             self._configure(number)
             self.service.nodes[number] = self.service.own(self.service.site(number).daemon())
-            time.sleep(self.random.choice((0, 1, TERM_S + 1)))
+            time.sleep(self.random.choice(pauses_s))
         former.stop()
         for data in self.service.folder.glob("etcd*"):
             if data.name != self._etcd_data():

@@ -54,6 +54,16 @@ def case_the_node_with_the_kept_locks_comes_last(service):
     play(service, operator, [operator.keep_lock, operator.replace_etcd_while_all_are_stopped])
 
 
+def case_the_last_node_stops_before_it_has_loaded_the_kept_locks(service):
+    operator = Operator(service, random.Random(1), is_cluster=True)
+    play(service, operator, [operator.keep_locks_at_all_nodes, operator.move_to_other_etcd_in_haste])
+
+
+def case_nodes_stop_before_they_have_written_the_kept_locks_back(service):
+    operator = Operator(service, random.Random(1), is_cluster=True)
+    play(service, operator, [operator.keep_locks_at_all_nodes, operator.replace_etcd_and_restart_all])
+
+
 def case_a_peer_that_serves_elsewhere_is_not_removed(service):
     operator = Operator(service, random.Random(1), is_cluster=True)
     play(service, operator, [operator.keep_lock, operator.remove_peers_at_another_etcd])
