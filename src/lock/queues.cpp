@@ -174,6 +174,18 @@ void Queues::end_all_of(std::uint32_t session, Status status) {
   }
 }
 
+void Queues::resize(std::uint32_t lock, std::uint16_t size, const ClockReading& now) {
+  const LockTable& locks = ledger_.locks;
+  ledger_.resize(lock, size);
+  for (std::uint32_t i = locks.first_waiter(lock); i != kNil;) {
+    const std::uint32_t next = locks.next_waiter(i);
+    if (locks.claim(i).permits > size) end(i, Status::kModeConflict, true);
+    i = next;
+  }
+  ledger_.vacancies.add(lock);
+  serve(now);
+}
+
 void Queues::end_try(std::uint32_t lock) {
   const std::uint32_t head = ledger_.locks.first_waiter(lock);
   if (head == kNil || ledger_.locks.claim(head).wait_kind != WaitKind::kTry) return;

@@ -32,6 +32,8 @@ class Queues {
   void end(std::uint32_t claim, wire::Status status, bool push);
   // Ends all waits for the lock, and those of incomplete groups that hold it.
   void end_all(std::uint32_t lock, wire::Status status);
+  // Gives a semaphore another size, and ends the waits for more permits than that.
+  void resize(std::uint32_t lock, std::uint16_t size, const ClockReading& now);
   // Ends all waits of a session.
   void end_all_of(std::uint32_t session, wire::Status status);
   // Answers a try-lock that waited for an early grant: the lock is in use.

@@ -215,10 +215,11 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
   test('python_holders' + suffix, python,
     args: [files('libraries/python_holders_test.py'), driftlockd, driftlock_exe], kwargs: over, priority: 1)
   test('kept' + suffix, python, args: [files('restart/kept_test.py'), driftlockd, driftlock_exe] +
-    (suffix == '' ? [] : ['handles', 'values', 'a_semaphore_is_resized', 'locks_are_listed_by_prefix', 'moves',
+    (suffix == '' ? [] : ['handles', 'values', 'locks_are_listed_by_prefix', 'moves',
                           'a_release_whose_answer_is_lost', 'a_call_follows_a_failover',
                           'an_unstored_value_outlives_its_node', 'an_unstored_value_waits_for_room']),
     kwargs: over + {'timeout': 600}, priority: 1)
+  test('resized' + suffix, python, args: [files('restart/resized_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('watch' + suffix, python, args: [files('libraries/watch_test.py'), driftlockd, driftlock_exe], kwargs: over)
   test('standby' + suffix, python, args: [files('failover/standby_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)

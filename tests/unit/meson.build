@@ -12,8 +12,7 @@ unit_modules = {
     'lock': [
       ['deadlock', 'engine_access', 'engine_advance', 'engine_cluster', 'engine_comeback', 'engine_ended_requests',
        'engine_held', 'engine_kept', 'engine_modes', 'engine_orders', 'engine_parts', 'engine_reports',
-       'engine_restart', 'engine_resume',
-       'engine_roles', 'engine_roster', 'engine_sticky', 'engine_take_back',
+       'engine_sizes', 'engine_restart', 'engine_resume', 'engine_roles', 'engine_roster', 'engine_sticky', 'engine_take_back',
        'engine', 'lease_horizon', 'lock_table', 'namespace_times', 'open_gate', 'tokens',
        'timer_wheel'],
       [datapath_dep]],

@@ -88,6 +88,7 @@ void KeptLocks::end(KeptHold& hold, HoldStep how, const ClockReading& now) {
 
 // A record lasts while it is kept or may be resumed, or has a value and may have a holder.
 void KeptLocks::check(KeptHold& hold, const ClockReading& now) {
+  if (hold.stored.is_size()) return check_size(hold, now);
   const Nanoseconds now_ns = now.tai.earliest;
   if (hold.is_kept()) {
     if (hold.stored.until_ns < now_ns) return end(hold, HoldStep::kExpired, now);
@@ -207,6 +208,7 @@ bool KeptLocks::occupy(KeptHold& hold, const ClockReading& now) {
 
 bool KeptLocks::load(const StoredHold& stored, const ClockReading& now, bool is_corrected) {
   DRIFTLOCK_ASSERT(now.state != ClockState::kLost);
+  if (stored.is_size()) return load_size(stored, now);
   KeptHold* hold = ledger_.kept.find(stored.token);
   const bool is_resumable = hold == nullptr && is_proof(stored);
   if (hold != nullptr) {
@@ -262,8 +264,8 @@ bool KeptLocks::take_change(KeptChange& change, const ClockReading& now) {
         saturating_add(change.hold.until_ns, -now.tai.earliest), 0, change.hold.length_ns);
   }
   if (hold->is_ending) change.hold.until_ns = 0;
-  const bool is_empty =
-      change.hold.until_ns == 0 && change.hold.resume_ns == 0 && change.hold.value.empty();
+  const bool is_empty = change.hold.until_ns == 0 && change.hold.resume_ns == 0 &&
+                        change.hold.value.empty() && !change.hold.is_size();
   change.is_deleted = hold->is_deleted || is_empty || hold->suspension.yield_version != 0;
   change.is_first = std::exchange(hold->is_new, false);
   change.is_last = hold->is_deleted;

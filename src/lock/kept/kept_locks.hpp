@@ -1,5 +1,6 @@
-// KeptLocks: holds that outlive their sessions, and the values of holds. Owned by one lcore. A
-// control thread stores the changes and loads what earlier owners stored, both by tasks.
+// KeptLocks: holds that outlive their sessions, the values of holds, and the sizes of resized
+// semaphores. Owned by one lcore. A control thread stores the changes and loads what earlier owners
+// stored, both by tasks.
 //
 // When the session of a kept hold releases it or ends, the hold passes to the keeper, a session
 // without a client (Ledger::remove_holder()). So the queues treat it as any other hold. No lease
@@ -36,6 +37,11 @@ class KeptLocks {
   [[nodiscard]] bool is_within_quota(std::uint16_t namespace_id) const;
   // The hold is no longer kept. Its lock is free, unless a session holds it or may resume it.
   void end(KeptHold& hold, HoldStep how, const ClockReading& now);
+
+  // Stores the size of a resized semaphore until it is idle, if there is room. Nobody waits for the
+  // store. `before`: its size so far.
+  void store_size(const LockKey& name, std::uint16_t size, std::uint16_t before,
+                  const ClockReading& now);
 
   // Ends the kept locks whose time is over, and forgets the values of holds that have ended.
   // Calls check_suspended(KeptHold&) for the suspended holds that are due.
@@ -85,6 +91,9 @@ class KeptLocks {
   [[nodiscard]] std::uint32_t find_lock(const LockKey& name) const {
     return ledger_.locks.find(ledger_.locks.hash(name), name);
   }
+  // kept_sizes.cpp
+  void check_size(KeptHold& record, const ClockReading& now);
+  [[nodiscard]] bool load_size(const StoredHold& stored, const ClockReading& now);
 
   Ledger& ledger_;
   Outputs& out_;

@@ -42,6 +42,7 @@ struct KeptHold {
   bool is_confirmed = false;  // a client may have been told that it is kept
   bool is_ending = false;     // released by its handle. It stays taken until that is stored
   bool is_deleted = false;    // it goes as soon as the store has been told
+  bool is_inherited = false;  // a size record whose semaphore's holders may still reclaim
   Suspension suspension;
   StoredHold stored;  // as it is to be stored
 

@@ -1,5 +1,8 @@
 // StoredHold: what a node stores of a hold that is kept, has a value or may be resumed, in its
 // state directory or in etcd. Plain values, which an lcore copies without allocating.
+//
+// A *size record* has the same fields, and stores a resized semaphore's size instead of a hold:
+// `permits` is the size, and `permits_max` is the largest size under which a permit may be held.
 #pragma once
 
 #include <cstdint>
@@ -8,11 +11,17 @@
 #include "src/base/time.hpp"
 #include "src/wire/lock_key.hpp"
 #include "src/wire/long_name.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock {
 
 // The least number of epochs that a node skips if the store may have lost changes.
 inline constexpr std::uint32_t kEpochGapMin = 256;
+
+// The token of a lock's size record. It is in epoch 0, in which no hold is granted.
+[[nodiscard]] constexpr std::uint64_t size_token_of(LockPrint lock) {
+  return std::uint64_t{lock} + 1;
+}
 
 struct StoredHold {
   std::uint64_t token = 0;
@@ -32,6 +41,9 @@ struct StoredHold {
   FixedText<wire::kValueBytesMax> value;
 
   [[nodiscard]] LockKey name() const { return {namespace_id, key.bytes()}; }
+  [[nodiscard]] bool is_size() const {
+    return token <= size_token_of(UINT32_MAX) && token == size_token_of(print_of(name()));
+  }
 };
 
 // Whether a step of a cluster node's clock moves the ends of kept locks. A small step back may only

@@ -96,13 +96,17 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
   const LockKey name = lock_named_by(asked.request);
   if ((asked.request.flags & wire::kResizes) != 0) resize(key_hash, name, permits.size, now);
   std::uint32_t lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
+  // An idle semaphore has forgotten its former size, which unchanged programs still state.
+  if (lock != kNil && (asked.request.flags & wire::kResizes) != 0) {
+    resize(key_hash, name, permits.size, now);
+    lock = ledger_.find_or_create(key_hash, name, permits.size, slot.status);
+  }
   if (lock != kNil && permits.wanted > ledger_.locks.lock(lock).permits_max) {
     slot.status = Status::kModeConflict;  // the semaphore was cut
-    lock = kNil;
+    note_size(ledger_.locks, key_hash, name, slot);
+    return ledger_.forget_if_idle(lock, key_hash);
   }
   if (lock == kNil) return note_size(ledger_.locks, key_hash, name, slot);
-  // An idle semaphore has forgotten its former size, which unchanged programs still state.
-  if ((asked.request.flags & wire::kResizes) != 0) resize(key_hash, name, permits.size, now);
   const std::uint32_t held = permits.size == kRwPermits ? taken_before(lock, asked) : kNil;
   if (held != kNil) {
     take_again(held, asked, slot, now);
@@ -136,15 +140,9 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
   const std::uint32_t lock = locks.find(key_hash, name);
   const std::uint16_t before = lock == kNil ? size : locks.lock(lock).permits_max;
   if (lock == kNil || before == kRwPermits || size == kRwPermits) return;
-  ledger_.resize(lock, size);
-  if (before == size) return;
-  for (std::uint32_t i = locks.first_waiter(lock); i != kNil;) {
-    const std::uint32_t next = locks.next_waiter(i);
-    if (locks.claim(i).permits > size) queues_.end(i, Status::kModeConflict, true);
-    i = next;
-  }
-  ledger_.vacancies.add(lock);
-  queues_.serve(now);
+  kept_.store_size(name, size, before, now);
+  if (before == size) return ledger_.resize(lock, size);
+  queues_.resize(lock, size, now);
 }
 
 // Acquires a lock that the session already holds, or was granted early.

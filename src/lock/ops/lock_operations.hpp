@@ -7,6 +7,7 @@
 
 #include "src/lock/engine_io.hpp"
 #include "src/lock/failover/transfers.hpp"
+#include "src/lock/kept/kept_locks.hpp"
 #include "src/lock/queues.hpp"
 #include "src/lock/suspects.hpp"
 #include "src/lock/take_backs.hpp"
@@ -25,7 +26,8 @@ struct PermitsWanted {
 class LockOperations {
  public:
   LockOperations(Ledger& ledger, Outputs& out, Authority& authority, Claims& claims, Queues& queues,
-                 Suspects& suspects, const TakeBacks& take_backs, Transfers& transfers)
+                 Suspects& suspects, const TakeBacks& take_backs, Transfers& transfers,
+                 KeptLocks& kept)
       : ledger_(ledger),
         out_(out),
         authority_(authority),
@@ -33,7 +35,8 @@ class LockOperations {
         queues_(queues),
         suspects_(suspects),
         take_backs_(take_backs),
-        transfers_(transfers) {}
+        transfers_(transfers),
+        kept_(kept) {}
 
   void acquire(std::uint32_t session, const wire::AcquireRequest& request, std::uint64_t key_hash,
                RequestSlot& slot, const ClockReading& now);
@@ -130,6 +133,7 @@ class LockOperations {
   Suspects& suspects_;
   const TakeBacks& take_backs_;
   Transfers& transfers_;
+  KeptLocks& kept_;
 };
 
 inline bool names_lock(const wire::Request& request) {

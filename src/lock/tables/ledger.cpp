@@ -14,12 +14,27 @@ bool is_interruption(HoldStep how) {
 
 }  // namespace
 
-// Earlier grants with different sizes show that the semaphore was resized.
+const KeptHold* Ledger::size_record_of(std::uint32_t lock) const {
+  const KeptHold* const record =
+      kept.any() ? kept.find(size_token_of(print_of_lock(lock))) : nullptr;
+  const bool is_its = record != nullptr && locks.hash(record->stored.name()) == locks.hash_of(lock);
+  return is_its ? record : nullptr;
+}
+
+// A record that is not inherited belongs to the semaphore's last use.
+[[gnu::noinline]] void Ledger::restore_size(std::uint32_t lock) {
+  const KeptHold* const record = size_record_of(lock);
+  if (record != nullptr && record->is_inherited) resize(lock, record->stored.permits);
+}
+
+// Earlier grants with different sizes show that the semaphore was resized. Its size is the largest
+// of them, unless a record says otherwise.
 [[gnu::noinline]] bool Ledger::accepts_size(std::uint32_t lock, std::uint16_t size,
                                             LockRight right) {
   const LockRecord& state = locks.lock(lock);
   if (state.permits_max == kRwPermits || size == kRwPermits) return false;
-  if (right == LockRight::kPromised) resize(lock, std::max(size, state.permits_max));
+  if (right == LockRight::kPromised && !(state.name.is_resized && size_record_of(lock) != nullptr))
+    resize(lock, std::max(size, state.permits_max));
   return state.name.is_resized;
 }
 
@@ -33,6 +48,8 @@ std::uint32_t Ledger::holder_under(std::uint32_t lock, std::uint64_t token) cons
 std::uint32_t Ledger::add_earlier_holder(std::uint32_t lock, std::uint32_t session,
                                          std::uint16_t permits, std::uint16_t size,
                                          std::uint64_t token, wire::Status& why_not) {
+  const KeptHold* const sizes = locks.lock(lock).name.is_resized ? size_record_of(lock) : nullptr;
+  if (sizes != nullptr) size = std::max(size, sizes->stored.permits_max);
   KeptHold* const hold = kept.any() ? kept.find(token) : nullptr;
   if (hold != nullptr && hold->claim != kNil && locks.lock_of(hold->claim) == lock) {
     permits = locks.claim(hold->claim).permits;  // a kept lock is not downgraded

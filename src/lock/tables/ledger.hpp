@@ -253,9 +253,11 @@ class Ledger {
     const std::uint32_t created = locks.create(key_hash, name, size);
     if (created == kNil) {
       why_not = wire::Status::kFull;
-    } else {
-      namespaces.created(name.namespace_id, created);
+      return kNil;
     }
+    namespaces.created(name.namespace_id, created);
+    if (size != kRwPermits) [[unlikely]]
+      restore_size(created);
     return created;
   }
   void remove(std::uint32_t claim) {
@@ -263,6 +265,9 @@ class Ledger {
     locks.remove_claim(claim, sessions.at(session).claims);
     clients.unclaimed(session);
   }
+  // Null if the lock has none.
+  [[nodiscard]] const KeptHold* size_record_of(std::uint32_t lock) const;
+  void restore_size(std::uint32_t lock);
   [[nodiscard]] bool accepts_size(std::uint32_t lock, std::uint16_t size, LockRight right);
   [[nodiscard]] bool passes_to_keeper(std::uint32_t claim, HoldStep how);
 

@@ -230,25 +230,6 @@ def case_values(service):
     raises(ValueError, "200", service.client, description="x" * 201)
 
 
-def case_a_semaphore_is_resized(service):
-    service.start()
-    client = service.client()
-
-    def take(size, **options):
-        return client.lock("pool", mode="semaphore", permits=1, permits_max=size, **options)
-    with take(4, resize=True, wait=30), take(2):  # a changed program is the first after an idle time
-        pass
-    held = [take(2, wait=30), take(2)]
-    raises(driftlock.Refused, "2", take, 3)
-    held.append(take(3, resize=True))
-    raises(driftlock.Busy, "pool", take, 3)
-    raises(driftlock.Busy, "pool", take, 1, resize=True)
-    service.kill()
-    service.start()
-    until("all are reclaimed", lambda: client.query("pool").holders == 3)
-    assert all(lock.still_held() for lock in held)
-
-
 def case_locks_are_listed_by_prefix(service):
     service.start_etcd()
     service.three_nodes()
