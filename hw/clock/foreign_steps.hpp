@@ -3,6 +3,7 @@
 // new measurements. Owned by the clock thread.
 #pragma once
 
+#include <chrono>
 #include <cmath>
 #include <cstdlib>
 #include <optional>
@@ -19,7 +20,8 @@ class ForeignSteps {
 
   // What is to be added to the keeper's error. `measured_s`: the offset of its latest measurement;
   // `pending_s`: what it has still to correct.
-  [[nodiscard]] Nanoseconds update(const Interval& boot_time, double measured_s, double pending_s) {
+  [[nodiscard]] Nanoseconds update(const Interval& boot_time, Nanoseconds tai_ns, double measured_s,
+                                   double pending_s) {
     const bool stepped = boot_time_ && !boot_time_->overlaps(boot_time);
     if (stepped) last_step_ns_ = boot_time.middle() - boot_time_->middle();
     if (stepped || !boot_time_ || boot_time.half_width() < boot_time_->half_width()) {
@@ -27,8 +29,7 @@ class ForeignSteps {
     }
     const bool measured = std::exchange(measured_s_, measured_s) != measured_s;
     const double was_pending_s = std::exchange(pending_s_, pending_s);
-    const bool leap_second = std::abs(std::abs(last_step_ns_) - kSecond) < kMillisecond;
-    if (stepped && !leap_second) {
+    if (stepped && !is_leap_second(last_step_ns_, tai_ns)) {
       sum_ns_ += last_step_ns_;
       left_ = measurements_;
     } else if (measured && left_ > 0) {
@@ -48,6 +49,15 @@ class ForeignSteps {
   }
 
  private:
+  // A leap second ends a month of UTC. The node sees it a little later, and TAI is ahead of UTC.
+  [[nodiscard]] static bool is_leap_second(Nanoseconds step_ns, Nanoseconds tai_ns) {
+    namespace chrono = std::chrono;
+    const chrono::sys_time<chrono::nanoseconds> now{chrono::nanoseconds(tai_ns)};
+    const chrono::sys_days today = chrono::floor<chrono::days>(now);
+    return std::abs(std::abs(step_ns) - kSecond) < kMillisecond &&
+           chrono::year_month_day(today).day() == chrono::day(1) &&
+           now - today < chrono::minutes(2);
+  }
   [[nodiscard]] bool is_last_step(double seconds) const {
     const double step_s = static_cast<double>(last_step_ns_) * 1e-9;
     return std::fabs(seconds - step_s) < 0.1 * std::fabs(step_s);

@@ -58,10 +58,11 @@ Result<ClockSample> ChronySource::sample() {
   // On a busy machine the report is old by now. chronyd accepts a skew of up to 1,000 ppm.
   const double aged_ns = 1e-3 * static_cast<double>(host_.monotonic_ns() - asked_at_ns);
   const double drifted_ns = aged_ns + silence_.overdue_s * options_.worst_case_drift_ppb;
-  sample->max_error_ns =
-      std::max(error.value(), measured_chrony_error(tracking_, measurements_)) + reference_ns_ +
-      steps_.update(host_.boot_time(), tracking_.last_offset_s, tracking_.correction_s) +
-      static_cast<Nanoseconds>(std::ceil(drifted_ns));
+  sample->max_error_ns = std::max(error.value(), measured_chrony_error(tracking_, measurements_)) +
+                         reference_ns_ +
+                         steps_.update(host_.boot_time(), sample->tai_ns, tracking_.last_offset_s,
+                                       tracking_.correction_s) +
+                         static_cast<Nanoseconds>(std::ceil(drifted_ns));
   sample->estimated_error_ns = static_cast<Nanoseconds>(tracking_.rms_offset_s * 1e9);
   sample->synchronized = true;
   return sample;

@@ -193,8 +193,8 @@ Result<ClockSample> NtpdSource::sample() {
   trend_.add(state_.reference, state_.updated_at, -state_.offset_s * 1e9);
   Result<ClockSample> sample = clock_->sample();
   if (!sample.ok()) return sample;
-  sample->max_error_ns =
-      error.value() + steps_.update(this_host().boot_time(), -state_.offset_s, state_.offset_s);
+  sample->max_error_ns = error.value() + steps_.update(this_host().boot_time(), sample->tai_ns,
+                                                       -state_.offset_s, state_.offset_s);
   sample->estimated_error_ns = error.value() / 3;
   sample->synchronized = true;
   return sample;
