@@ -150,6 +150,7 @@ void Ptp4lSource::note(const Ptp4lState& told, Nanoseconds now_ns) {
   const bool is_repeated = has_new_master_ && told.offset_ns == state_.offset_ns &&
                            measured_delay_ns(told) == measured_delay_ns(state_);
   if (has_sync && !is_repeated) {
+    delay_doubt_.add_sync(told.offset_ns, measured_delay_ns(state_), measured_delay_ns(told));
     if (!options_.free_running) {
       offsets_.add(told.offset_ns);
     } else if (!first) {
@@ -215,6 +216,15 @@ Nanoseconds Ptp4lSource::steered_since_sync_ns() const {
   return uneven_.error_ns() + std::llround(most_ns);
 }
 
+// What the path delay adds to an error that already has `worst_offset_ns`.
+Nanoseconds Ptp4lSource::delay_doubt_ns(double worst_offset_ns) const {
+  if (!follows(state_, options_)) return 0;
+  const bool may_be_held_up = options_.free_running && judged_.kind == JudgedClock::kKernel;
+  const double held_up_ns = may_be_held_up ? delay_doubt_.held_up_ns() - worst_offset_ns : 0.0;
+  return std::llround(delay_doubt_.changed_ns(measured_delay_ns(state_)) +
+                      std::max(held_up_ns, 0.0));
+}
+
 // Nothing corrects the oscillator while a Sync is overdue.
 Nanoseconds Ptp4lSource::overdue_drift_ns(Nanoseconds silence_ns) const {
   const double overdue_ns = static_cast<double>(silence_ns) - sync_interval_ns(state_);
@@ -266,8 +276,9 @@ Result<ClockSample> Ptp4lSource::sample() {
              state_.offset_ns);
   assumed_ns_ = follows(state_, options_) ? earlier_hops_ns(state_, worst, options_) : 0;
   if (!accuracy_ns(state_.grandmaster_accuracy)) assumed_ns_ += options_.unknown_accuracy_ns;
-  sample->max_error_ns = saturating_add(
-      sample->max_error_ns + steered_since_sync_ns() + overdue_drift_ns(silence_ns), error.value());
+  sample->max_error_ns = saturating_add(sample->max_error_ns + steered_since_sync_ns() +
+                                            overdue_drift_ns(silence_ns) + delay_doubt_ns(worst),
+                                        error.value());
   if (options_.free_running) sample->tai_ns -= std::llround(state_.offset_ns);
   sample->synchronized = true;
   return sample;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "hw/clock/ptp/delay_doubt.hpp"
 #include "hw/clock/ptp/phc_continuity.hpp"
 #include "hw/clock/ptp/pmc_client.hpp"
 #include "hw/clock/ptp/same_clock.hpp"
@@ -80,6 +81,7 @@ class Ptp4lSource final : public ClockSource {
   void compare_times(const ClockSample& sample, const Question& before);
   void follow_continuity(const ClockSample& sample, double worst_offset_ns);
   [[nodiscard]] Nanoseconds steered_since_sync_ns() const;
+  [[nodiscard]] Nanoseconds delay_doubt_ns(double worst_offset_ns) const;
   [[nodiscard]] Nanoseconds overdue_drift_ns(Nanoseconds silence_ns) const;
 
   std::unique_ptr<ClockSource> clock_;
@@ -89,6 +91,7 @@ class Ptp4lSource final : public ClockSource {
   Ptp4lState state_;
   OffsetTrend trend_;
   SyncOffsets offsets_;  // in free running: by how much they changed
+  DelayDoubt delay_doubt_;
   JudgedClock judged_;
   SyncTimes sync_times_;
   std::int64_t compared_ingress_ns_ = 0;

@@ -67,7 +67,7 @@ class SameClock : public testing::Test {
     const std::span data = std::span(message).subspan(54);
     if (id == PmcId::kPortDataSet) data[10] = static_cast<std::uint8_t>(port_state_);
     if (id == PmcId::kPortDataSet) data[22] = static_cast<std::uint8_t>(log_sync_interval_);
-    if (id == PmcId::kCurrentDataSet) data[15] = 200;         // path delay
+    if (id == PmcId::kCurrentDataSet) data[15] = path_delay_ns_;
     if (id == PmcId::kTimePropertiesDataSet) data[2] = 0x08;  // TAI
     if (id == PmcId::kCurrentDataSet) data[7] = offset_ns_;
     if (id == PmcId::kParentDataSet) {
@@ -122,6 +122,7 @@ class SameClock : public testing::Test {
   PtpPortState port_state_ = PtpPortState::kSlave;
   bool has_software_stamps_ = false;
   bool is_read_only_ = false;
+  std::uint8_t path_delay_ns_ = 200;
   std::uint8_t phc_index_ = 0;
   std::uint8_t grandmaster_ = 1;
   std::uint8_t grandmaster_class_ = 6;
@@ -199,6 +200,17 @@ TEST_F(SameClock, AMasterThatGoesWithoutAnElectionIsMissed) {
   for (sync_ns_ = kSyncNs + 1; sync_ns_ < kSyncNs + 8; ++sync_ns_)
     ASSERT_NE(refusal_of(source), "");
   EXPECT_EQ(refusal_of(source), "");
+}
+
+TEST_F(SameClock, TheErrorCoversTheDelayWithWhichTheOffsetWasComputed) {
+  log_sync_interval_ = 10;
+  Ptp4lSource source(std::make_unique<StandingClock>(kSyncNs + kMillisecond), options_.ptp4l);
+  source.judge({JudgedClock::kPhc, 0});
+  const Nanoseconds first_ns = sample_of(source)->max_error_ns;
+  path_delay_ns_ -= 150;
+  EXPECT_EQ(sample_of(source)->max_error_ns, first_ns);
+  for (int sync = 0; sync < 2; ++sync, ++sync_ns_) ASSERT_EQ(refusal_of(source), "");
+  EXPECT_EQ(sample_of(source)->max_error_ns, first_ns - 150);
 }
 
 TEST_F(SameClock, TheErrorCoversTheDriftWhileASyncIsOverdue) {

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "hw/clock/ptp/delay_doubt.hpp"
 #include "hw/clock/ptp/sync_offsets.hpp"
 #include "hw/clock/ptp/uneven_steering.hpp"
 
@@ -63,6 +64,19 @@ TEST(SyncOffsets, OnlyNewSyncsDisplaceOldOnes) {
   EXPECT_EQ(offsets.worst_ns(0, 1e9), 1'000);
   offsets.add(10);
   EXPECT_EQ(offsets.worst_ns(0, 1e9), 10);
+}
+
+TEST(DelayDoubt, ASyncThatIsHeldUpCountsWhileTheDelayMayBeOlder) {
+  DelayDoubt doubt;
+  doubt.add_sync(0, 0, 100);
+  for (std::size_t i = 1; i < DelayDoubt::kSyncsKept; ++i) {
+    doubt.add_sync(700, 100, 100);
+    EXPECT_EQ(doubt.held_up_ns(), 700);
+  }
+  doubt.add_sync(700, 100, 100);
+  EXPECT_EQ(doubt.held_up_ns(), 0);
+  doubt.add_sync(1e9, 100, 100);
+  EXPECT_EQ(doubt.held_up_ns(), DelayDoubt::kHeldUpMostNs);
 }
 
 }  // namespace clock_sync_offsets_test
