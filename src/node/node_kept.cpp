@@ -17,10 +17,9 @@ std::vector<std::string> kept_outside_engines(const cluster::ClusterNode& node) 
   return records;
 }
 
-// Sizes and holds that may be resumed matter only while leases run.
-bool ends_with_leases(const std::string& record) {
+bool only_resumes(const std::string& record) {
   const StoredHold hold = cluster::decode_stored_hold(record).value();
-  return hold.until_ns == 0 && hold.value.empty();
+  return hold.until_ns == 0 && hold.value.empty() && !hold.is_size();
 }
 
 }  // namespace
@@ -60,7 +59,7 @@ void Node::leave_kept() const {
       if (is_current && !change.is_deleted) records.push_back(cluster::encode(change.hold));
     }
   }
-  std::erase_if(records, ends_with_leases);
+  std::erase_if(records, only_resumes);
   Status saved = records.empty() ? done() : write_left_kept(life_->directory(), std::move(records));
   if (saved.ok() && node.kept_loader().has_unread_slots())
     saved = Error{"the node stops before it has read those of its newest slots"};

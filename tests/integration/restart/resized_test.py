@@ -57,5 +57,16 @@ def case_a_cut_outlasts_a_move_and_a_failover(service):
         pass
 
 
+def case_a_cut_follows_the_last_node_of_a_cluster(service):
+    service.start_etcd()
+    service.start()
+    client = service.client(term=30, patience=30)
+    held = [client.lock("pool", mode="semaphore", permits=1, permits_max=5, wait=30) for _ in range(3)]
+    raises(driftlock.Busy, "pool", client.lock, "pool", mode="semaphore", permits=1, permits_max=2, resize=True)
+    service.restart(cluster__coordinator="standalone")
+    until("all are reclaimed", lambda: client.query("pool").holders == len(held))
+    raises(driftlock.WaitTimeout, "pool", client.lock, "pool", mode="semaphore", permits=1, permits_max=5, wait=3)
+
+
 if __name__ == "__main__":
     run_cases(globals())
