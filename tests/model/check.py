@@ -61,7 +61,8 @@ RUNS = [
     Run("cut_off"),
     *(Run("cut_off", guard, False) for guard in ("NO_RECORDED_LIMIT", "NO_ASKED_RECORD", "NO_OWN_COPY")),
     Run("leaving"),
-    *(Run("leaving", guard, False) for guard in ("NO_DRAINING", "NO_MAP_BINDING", "NO_INCARNATION_BINDING")),
+    *(Run("leaving", guard, False)
+      for guard in ("NO_DRAINING", "NO_MAP_BINDING", "NO_INCARNATION_BINDING", "NO_READ_OF_RECORD")),
     Run("one_id"),
     *(Run("one_id", guard, False) for guard in ("NO_WAIT", "NO_IDENTITY")),
     Run("one_id", "NO_NEWS"),

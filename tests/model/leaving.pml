@@ -1,6 +1,7 @@
 /* A node that owns nothing leaves: it has its record deleted. The request may be applied at any later time, when
  * the node has been given a slot again, or has been restarted and has joined anew. A record says for how long its
  * node may serve and whether it must be asked for promises: it is never deleted under a node that serves.
+ * A take-over may hand a slot to a node whose record has just been deleted.
  */
 #define CHANGES 3  /* of each key */
 
@@ -8,7 +9,7 @@ bool recorded = 1; bool owns;        /* at the coordinator: the node's record is
 byte map; byte record; byte identity;  /* revisions */
 
 bool running = 1; bool leaving; bool serves;
-byte known_map;
+byte known_map; bool knows_slot;
 
 bool leave; byte leave_map; byte leave_record; byte leave_identity;  /* may be applied, on these conditions */
 
@@ -25,16 +26,24 @@ bool leave; byte leave_map; byte leave_record; byte leave_identity;  /* may be a
 #ifdef NO_DRAINING
 #define MAY_LEAVE 1
 #else
-#define MAY_LEAVE (!serves)
+#define MAY_LEAVE (!knows_slot)
+#endif
+#ifdef NO_READ_OF_RECORD
+#define TRUSTS_WATCH 1
+#else
+#define TRUSTS_WATCH (!leaving)
 #endif
 #define CHECK assert(recorded || !running || leaving && !serves)
 
 init {
   do
-  :: d_step { recorded && !owns && map < CHANGES -> printf("a slot is handed to the node\n"); owns = 1; map++ }
-  :: d_step { running && known_map != map -> printf("the node reads the map\n"); known_map = map; serves = owns; CHECK }
+  :: d_step { !owns && map < CHANGES -> printf("a slot is handed to the node\n"); owns = 1; map++ }
+  :: d_step { running && known_map != map -> printf("the watch tells the map\n");
+       known_map = map; knows_slot = owns; serves = owns && TRUSTS_WATCH; CHECK }
+  :: d_step { running && recorded -> printf("the node reads the map and its record\n");
+       known_map = map; knows_slot = owns; serves = owns }
   :: d_step { running && serves && known_map == map && map < CHANGES -> printf("the node hands its slot over\n");
-       serves = 0; owns = 0; map++; known_map = map }
+       serves = 0; knows_slot = 0; owns = 0; map++; known_map = map }
   :: d_step { running && recorded && known_map == map && record < CHANGES -> printf("the node renews\n"); record++ }
 
   :: d_step { running && !leave && MAY_LEAVE -> printf("the node asks to have its record deleted\n");
@@ -46,7 +55,7 @@ init {
   :: d_step { !running && identity < CHANGES && record < CHANGES && (!owns || map < CHANGES) ->
        printf("it is started again, and joins\n");
        running = 1; recorded = 1; record++; identity++;
-       if :: owns -> map++ :: else fi; known_map = map; serves = owns }
+       if :: owns -> map++ :: else fi; known_map = map; knows_slot = owns; serves = owns }
   :: d_step { !running -> printf("it stays down\n"); leaving = 0 }
   od
 }

@@ -6,7 +6,13 @@
 
 namespace driftlock::cluster {
 
+// A node that leaves may have no record any more, and a take-over may still give it slots. Its
+// peers would not wait for its lease. So it serves them only after it has read its record beside
+// that map.
 Nanoseconds Tenure::serve_until() const {
+  if (context_.phase == MemberPhase::kLeaving &&
+      (view_.map().count_of(self_.id) == 0 || view_.revisions().nodes < view_.revisions().map))
+    return kLongAgo;
   const bool may = (context_.is_member() || context_.phase == MemberPhase::kPutBack) && may_serve();
   return may ? lease_.end() : kLongAgo;
 }
