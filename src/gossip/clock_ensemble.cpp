@@ -85,6 +85,7 @@ const ClockEnsemble::Look& ClockEnsemble::look(const LocalNow& now, const Client
   const bool was_tie = break_tie();
   look_.evidence = weigh(clients);
   adjustment_.look(look_.evidence, owns, now.local_ns);
+  was_outvoted_ = adjustment_.stage() != gossip::Stage::kNormal && (was_outvoted_ || is_outvoted());
   const LocalRate rate = rates_.learn(
       now.rate,
       adjustment_.stage() == gossip::Stage::kNormal && now.clock.state == ClockState::kSync,
@@ -104,6 +105,14 @@ const ClockEnsemble::Look& ClockEnsemble::look(const LocalNow& now, const Client
   return look_;
 }
 
+// Among more accusers than may be wrong is a correct clock, even if this node cannot compare its
+// own with theirs.
+bool ClockEnsemble::is_outvoted() const {
+  const auto& [now, sources, fused, evidence] = look_;
+  return (fused.valid && fused.verdicts[0] == SourceVerdict::kFalse) ||
+         evidence.accusers > std::max<std::size_t>(fused.faulty_allowed, 1);
+}
+
 // If one vote is missing to outvote a false clock, the time that was last agreed on casts it. True
 // if that has decided; it is then the last of the sources.
 bool ClockEnsemble::break_tie() {
@@ -113,12 +122,12 @@ bool ClockEnsemble::break_tie() {
     return false;
   sources.push_back(*agreed);
   Fused decided = fuse(sources, fused.faulty_allowed);
-  const auto is_outvoted = [&](SourceVerdict before, SourceVerdict after) {
+  const auto is_newly_false = [&](SourceVerdict before, SourceVerdict after) {
     return before != SourceVerdict::kFalse && after == SourceVerdict::kFalse;
   };
   const bool decides = decided.valid && decided.verdicts.back() == SourceVerdict::kUsed &&
                        !std::equal(fused.verdicts.begin(), fused.verdicts.end(),
-                                   decided.verdicts.begin(), std::not_fn(is_outvoted));
+                                   decided.verdicts.begin(), std::not_fn(is_newly_false));
   if (decides) {
     fused = std::move(decided);
   } else {
@@ -195,7 +204,8 @@ void ClockEnsemble::find_margin(const LocalRate& rate) {
   margin.estimate_good =
       fused.valid && (margin.suspected ? evidence.enough
                                        : fused.sigma_ns < static_cast<double>(now.clock.sigma_ns));
-  margin.is_undecided = !fused.valid && adjustment_.stage() == gossip::Stage::kSuspect;
+  margin.is_undecided =
+      !fused.valid && !was_outvoted_ && adjustment_.stage() == gossip::Stage::kSuspect;
   margin.min_rate = rate.least * scale_.ns_per_tick;
   margin.max_rate = rate.most * scale_.ns_per_tick;
   margin_ = margin;

@@ -90,6 +90,7 @@ class ClockEnsemble {
  private:
   [[nodiscard]] SkewEvidence weigh(const ClientClocks& clients) const;
   [[nodiscard]] bool break_tie();
+  [[nodiscard]] bool is_outvoted() const;
   void find_margin(const LocalRate& rate);
   void tell_changes(const Gossip::Send& send);
   void accuse(const Gossip::Send& send);
@@ -103,6 +104,7 @@ class ClockEnsemble {
   AgreedTime agreed_;
   Look look_;
   ClockMargin margin_;
+  bool was_outvoted_ = false;  // during this suspicion. Fewer voters later do not undo that
   std::vector<NodeId> accused_;
   Nanoseconds admitted_at_ns_ = kLongAgo;
   Nanoseconds accused_at_ns_ = kLongAgo;
