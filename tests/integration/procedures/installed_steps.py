@@ -119,12 +119,16 @@ class InstalledOperator:
         nodes = [self._id_of(each) for each in lost]
         for machine in lost:
             self._power_off(machine)
+        time.sleep(self.random.choice((0, 8)))  # the survivor may have stopped serving
         survivor.run("touch", f"{HOME}/alone")
         survivor.etcd.stop(30)
         survivor.start_etcd()
-        for node in nodes:
-            until("it is gone", lambda node=node: survivor.ask("cluster", "remove", node) and all(
-                each["node"] != node for each in survivor.ask("cluster")["nodes"]))
+
+        def remove_lost():
+            for node in nodes:
+                survivor.ask("cluster", "remove", node)
+            return all(each["node"] not in nodes for each in survivor.ask("cluster")["nodes"])
+        until("they are gone", remove_lost)
         self.running = [survivor]
         settle(self.running)
         for machine in lost:
