@@ -105,8 +105,8 @@ const ClockEnsemble::Look& ClockEnsemble::look(const LocalNow& now, const Client
   return look_;
 }
 
-// Among more accusers than may be wrong is a correct clock, even if this node cannot compare its
-// own with theirs.
+// If more peers accuse this clock than may be faulty, at least one of them is correct. That holds
+// even if this node cannot compare its clock with theirs.
 bool ClockEnsemble::is_outvoted() const {
   const auto& [now, sources, fused, evidence] = look_;
   return (fused.valid && fused.verdicts[0] == SourceVerdict::kFalse) ||

@@ -8,7 +8,7 @@
 namespace driftlock {
 namespace {
 
-// Those that are not loaded yet, and those that the node has brought for any slot.
+// Returns the records that are read and not loaded, and the brought records that etcd still lacks.
 std::vector<std::string> kept_outside_engines(const cluster::ClusterNode& node) {
   std::vector<std::string> records = node.kept_loader().unloaded();
   for (const auto& [key, change] : node.kept_writer().unwritten()) {

@@ -216,7 +216,8 @@ Nanoseconds Ptp4lSource::steered_since_sync_ns() const {
   return uneven_.error_ns() + std::llround(most_ns);
 }
 
-// What the path delay adds to an error that already has `worst_offset_ns`.
+// Returns the error from an outdated path delay. The caller adds `worst_offset_ns` itself, so the
+// spread of the offsets counts here only if it is larger.
 Nanoseconds Ptp4lSource::delay_doubt_ns(double worst_offset_ns) const {
   if (!follows(state_, options_)) return 0;
   const bool may_be_held_up = options_.free_running && judged_.kind == JudgedClock::kKernel;
