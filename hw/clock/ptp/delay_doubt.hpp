@@ -19,6 +19,11 @@ class DelayDoubt {
   void add_sync(double offset_ns, double delay_before_ns, double delay_after_ns) {
     delay_before_ns_ = delay_before_ns > 0.0 ? delay_before_ns : delay_after_ns;
     delay_after_ns_ = delay_after_ns;
+    // A doubt that covered only a part of a step would hide the step from the other source.
+    const double change_ns = offsets_ns_.empty() ? 0.0 : offset_ns - offsets_ns_.front();
+    if (std::fabs(change_ns) > kHeldUpMostNs) {
+      for (double& earlier_ns : offsets_ns_) earlier_ns += change_ns;
+    }
     offsets_ns_.push_front(offset_ns);
     if (offsets_ns_.size() > kSyncsKept) offsets_ns_.pop_back();
   }
@@ -34,7 +39,7 @@ class DelayDoubt {
   [[nodiscard]] double held_up_ns() const {
     if (offsets_ns_.empty()) return 0.0;
     const auto [least, most] = std::ranges::minmax(offsets_ns_);
-    return std::min(most - least, kHeldUpMostNs);
+    return most - least;
   }
 
  private:

@@ -75,8 +75,9 @@ TEST(DelayDoubt, ASyncThatIsHeldUpCountsWhileTheDelayMayBeOlder) {
   }
   doubt.add_sync(700, 100, 100);
   EXPECT_EQ(doubt.held_up_ns(), 0);
-  doubt.add_sync(1e9, 100, 100);
-  EXPECT_EQ(doubt.held_up_ns(), DelayDoubt::kHeldUpMostNs);
+  doubt.add_sync(1000, 100, 100);
+  doubt.add_sync(1001 + DelayDoubt::kHeldUpMostNs, 100, 100);
+  EXPECT_EQ(doubt.held_up_ns(), 300);
 }
 
 }  // namespace clock_sync_offsets_test

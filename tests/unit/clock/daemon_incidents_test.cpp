@@ -245,5 +245,9 @@ TEST(DaemonIncidents, AMisledDaemonHasSilencedTheOtherSource) {
   Incidents(280858639).run();
 }
 
+TEST(DaemonIncidents, AGrandmasterStepsByALittleMoreThanASyncCanBeHeldUp) {
+  Incidents(310053776).run();
+}
+
 }  // namespace daemon_incidents_test
 }  // namespace driftlock::test
