@@ -97,8 +97,8 @@ func (e *earlyGrants) recalled(l *link, token uint64, name lockName) {
 	if g := e.grants[name]; g != nil && g.token == token {
 		e.settle(g)
 	} else if e.holds.byToken[token] == nil {
-		unused := request{claim: name.claim(), fields: []layout{holdRequest{token: token}}}
-		l.outbox.add(&call{op: opRecall, prepare: fixed(unused)})
+		missed := e.holds.missed(name.claim(), token, l)
+		e.submit(&operation{op: opRecall, claims: []claim{missed.claim}, hold: missed})
 	}
 }
 

@@ -84,6 +84,12 @@ func (s *holds) granted(c claim, g grant, l *link, r reply) *hold {
 	return h
 }
 
+// missed stands for a grant that a node has made and that never arrived, so that it can be given back.
+func (s *holds) missed(c claim, token uint64, l *link) *hold {
+	return &hold{grant: grant{token: token}, claim: c, slot: c.keySlot(), hasEnded: true,
+		place: place{l, l.session, s.router.slots.version, uint32(token >> epochShift)}}
+}
+
 func (s *holds) add(h *hold) {
 	s.byToken[h.token] = h
 	s.loose.add(h)

@@ -37,6 +37,8 @@ func (k *locking) submit(o *operation) {
 		k.changing[o.hold] = append([]*operation{o}, k.changing[o.hold]...)
 	case o.op == opConvert:
 		k.changing[o.hold] = append(k.changing[o.hold], o)
+	case o.op == opRecall && k.recalls[o.hold.token] != nil: // the node has repeated its push
+		return
 	case o.op == opRecall:
 		k.recalls[o.hold.token] = o
 		k.holds.end(o.hold)

@@ -95,6 +95,26 @@ func TestALateGrantOfAFormerOwnerIsReleased(t *testing.T) {
 	s.sent(t, 0, opRelease)
 }
 
+func TestAMissedEarlyGrantIsReleasedAtTheNextOwner(t *testing.T) {
+	s := newScript()
+	s.locking.early.recalled(s.nodes[0], scriptToken, lockName{0, "a"})
+	s.locking.early.recalled(s.nodes[0], scriptToken, lockName{0, "a"})
+	s.answer(0, s.sent(t, 0, opRecall)[0], reply{status: statusMoving})
+	s.move(1)
+	s.sent(t, 1, opReclaimComplete, opRelease)
+}
+
+func TestARecalledGrantThatAnswersAnAcquireIsNotReleased(t *testing.T) {
+	s := newScript()
+	o := s.ask(opAcquire, 0)
+	asked := s.sent(t, 0, opAcquire)[0]
+	s.locking.early.recalled(s.nodes[0], scriptToken, lockName{0, "a"})
+	s.answer(0, asked, reply{grant: grant{token: scriptToken}})
+	equal(t, len(o.holds), 1)
+	s.move(1)
+	s.sent(t, 1, opReclaim)
+}
+
 func TestALateConversionDoesNotChangeAHoldThatHasMoved(t *testing.T) {
 	s := newScript()
 	h := s.hold(t)

@@ -145,6 +145,27 @@ class Signatures(unittest.TestCase):
 
 
 class Moves(Scripted):
+    def recall(self):
+        self.core._locking.early.recalled(self.core.router.links[FIRST], TOKEN, (0, b"a"))
+
+    def test_a_missed_early_grant_is_released_at_the_next_owner(self):
+        self.recall()
+        self.recall()
+        request, = self.sent()
+        self.assertEqual(request.op, Op.RECALL)
+        self.answer(request, Status.MOVING)
+        self.move(SECOND)
+        self.assertIn((Op.RELEASE, TOKEN), [(each.op, each.argument) for each in self.sent(SECOND, 10 * MS)])
+
+    def test_a_recalled_grant_that_answers_an_acquire_is_not_released(self):
+        operation = self.ask()
+        request, = self.sent()
+        self.recall()
+        self.answer(request)
+        self.assertEqual(len(operation.holds), 1)
+        self.move(SECOND)
+        self.assertEqual([each.op for each in self.sent(SECOND, 10 * MS)], [Op.RECLAIM])
+
     def test_no_more_reclaims_are_sent_than_there_are_request_slots(self):
         for number in range(40):
             self.hold(b"%d" % number, TOKEN + number)

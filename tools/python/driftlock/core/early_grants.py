@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from ..protocol import ReleaseReply
 from ..wire import Mode, Op, Reply, Status
-from .call import Call, Name, named
+from .call import Name
 from .context import MS, NEVER, Context
 from .hold import Claim, Hold
 from .holds import Holds
@@ -83,7 +83,7 @@ class EarlyGrants:
         if name in self._grants and self._grants[name].token == token:
             self._settle(self._grants[name])
         elif token not in self._holds.by_token:
-            link.ask(Call(Op.RECALL, lambda: {**named(name), "token": token}))
+            self._give_back(self._holds.missed(name, token, link))
 
     def drop_loose(self) -> None:
         """A new owner cannot recall a grant that has moved to it."""

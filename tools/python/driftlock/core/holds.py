@@ -9,7 +9,9 @@ Invariant: no answer extends a hold unless the client has a map at least as new,
 from collections import deque
 from collections.abc import Callable
 
+from ..slots import slot_of
 from ..wire import Mode, Op, Reply, digest_of_hold
+from .call import Name
 from .context import MS, NEVER, Context
 from .hold import Attachment, Claim, Hold, Place
 from .lease import Deadline
@@ -46,6 +48,12 @@ class Holds:
         if grant[0] in self.by_token:  # from a node without separate holds
             return None
         return Hold(claim, *grant, place, Deadline(until_ns))
+
+    def missed(self, name: Name, token: int, link: Link) -> Hold:
+        """Stands for a grant that a node has made and that never arrived, so that it can be given back."""
+        assert link.session
+        place = Place(link, link.session, self._router.map.version, token >> EPOCH_SHIFT)
+        return Hold(Claim(name, slot_of(*name)), token, 0, place, Deadline(0), has_ended=True)
 
     def add(self, hold: Hold) -> None:
         self.by_token[hold.token], self.loose[hold] = hold, None

@@ -155,7 +155,7 @@ class Link:
                     self._outbox.call(protocol.PlaceNotice.unpack(reply.pack()).place)
                 elif reply.op == Op.STEP_DOWN:
                     self._listener.asked_to_step_down(reply.token)
-                elif reply.op == Op.RECALL:
+                elif reply.op == Op.RECALL and self.session:
                     self._listener.grant_recalled(self, reply.token, wire.bodies(more))
                 elif reply.op == Op.NOTICE and reply.status == Status.REVOKED:
                     self._listener.lock_revoked(reply.token)

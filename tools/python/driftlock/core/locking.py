@@ -36,6 +36,8 @@ class Locking:
             changes = self._changing.setdefault(operation.hold, [])
             changes.insert(0 if operation.op == Op.ADVANCE else len(changes), operation)
         elif operation.op == Op.RECALL and operation.hold:
+            if operation.hold.token in self._recalls:  # the node has repeated its push
+                return
             self._recalls[operation.hold.token] = operation
         self.operations.submit(operation)
 
