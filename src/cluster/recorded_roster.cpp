@@ -6,24 +6,32 @@
 namespace driftlock::cluster {
 
 // Promises come once in `renew_ns` at any distance, and stop if the link fails in either direction.
-bool RecordedRoster::is_wanted(const ClockReading& now) {
+bool RecordedRoster::is_wanted(bool misses_receipt, const ClockReading& now) {
   if (now.state == ClockState::kLost) return version_.has_value();
+  const MemberOptions& options = member_.options();
+  const auto has_fallen_silent = [&](Nanoseconds heard_ns) {
+    return now.tai.latest > saturating_add(heard_ns, options.renew_ns * 5 / 4) &&
+           now.tai.latest < saturating_add(heard_ns, options.grace_ns);
+  };
   bool has_successor = false;
+  bool misses_one = misses_receipt;
+  Nanoseconds any_heard_ns = kLongAgo;
   for (const auto& [id, peer] : member_.peers()) {
     if (peer.record.start == 0) return false;  // its release would show the roster as a name
-    if (peer.got_end_ns > promised_ns_) {
-      promised_ns_ = peer.got_end_ns;
-      promised_at_ns_ = now.tai.latest;
-    }
-    has_successor = has_successor || seems_alive(peer, now);
+    Promise& last = promises_[id];
+    if (peer.got_end_ns > last.end_ns) last = {peer.got_end_ns, now.tai.latest};
+    any_heard_ns = std::max(any_heard_ns, last.came_at_ns);
+    if (!seems_alive(peer, now)) continue;
+    has_successor = true;
+    misses_one = misses_one || has_fallen_silent(last.came_at_ns);
   }
-  const MemberOptions& options = member_.options();
-  const Nanoseconds silent_ns =
-      promised_at_ns_ == kLongAgo ? kNever : now.tai.latest - promised_at_ns_;
   // The survivor of two must not wait for the next renewal before it confirms anything.
   if (!has_successor && version_) member_.tenure().renew_now();
-  return has_successor && silent_ns > options.renew_ns * 5 / 4 && silent_ns < options.grace_ns &&
-         !member_.requests().is_late(now);
+  if (!has_successor || member_.requests().is_late(now)) return false;
+  // While the record has the roster, the first grant of a name waits for a write. If that is slow,
+  // the standbys that still answer have to suffice.
+  const bool writes_fast = member_.requests().slowness(now) < options.renew_ns;
+  return has_fallen_silent(any_heard_ns) || (misses_one && writes_fast);
 }
 
 void RecordedRoster::set(std::uint64_t version, std::string roster) {

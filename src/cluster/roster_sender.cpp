@@ -35,12 +35,16 @@ void RosterSender::received(const RosterReceipt& receipt) {
   has.received = std::max(has.received, receipt.received);
   has.kept = std::max(has.kept, receipt.kept);
   has.record_end_ns = std::max(has.record_end_ns, receipt.record_end_ns);
+  receiver.was_prompt = !is_late(receiver, member_.now().tai.middle());
   receiver.unanswered_since_ns = kNever;
   receiver.repeats = 0;
 }
 
 void RosterSender::prepare_record(const ClockReading& now) {
-  if (!recorded_.is_wanted(now) || !owns_slots_) return recorded_.clear();
+  const bool misses_receipt = std::ranges::any_of(receivers_, [&](const auto& each) {
+    return has_fallen_silent(each.second, now.tai.middle());
+  });
+  if (!recorded_.is_wanted(misses_receipt, now) || !owns_slots_) return recorded_.clear();
   if (!recorded_.has(version_)) recorded_.set(version_, encode_whole());
 }
 
@@ -134,6 +138,12 @@ bool RosterSender::is_late(const Receiver& receiver, Nanoseconds now_ns) const {
          has_passed(receiver.unanswered_since_ns, member_.options().renew_ns / 2, now_ns);
 }
 
+// A distant standby is late as a rule. After two renewals, the promises show who is silent.
+bool RosterSender::has_fallen_silent(const Receiver& receiver, Nanoseconds now_ns) const {
+  return receiver.was_prompt && is_late(receiver, now_ns) && !is_gone(receiver) &&
+         !has_passed(receiver.unanswered_since_ns, 2 * member_.options().renew_ns, now_ns);
+}
+
 // A node that is restarted at once never lets its promises run out, so the next renewal may be a
 // second away. No new session gets a lock until then, and no moved lock is reclaimed.
 void RosterSender::leave_behind(const Receiver& receiver, Nanoseconds now_ns) {
@@ -148,10 +158,17 @@ void RosterSender::leave_behind(const Receiver& receiver, Nanoseconds now_ns) {
 void RosterSender::confirm() {
   std::uint64_t kept = version_;
   const std::uint64_t recorded = recorded_.oldest().value_or(version_);
+  bool awaits_record = false;
   for (const auto& [start, receiver] : receivers_) {
     if (is_waited_for(receiver)) kept = std::min(kept, receiver.has.kept);
     kept = std::min(kept, std::max(recorded, receiver.has.kept));
+    if (!is_waited_for(receiver) && std::max(recorded, receiver.has.kept) < version_)
+      awaits_record = true;
   }
+  // After a failed write, the usual pause applies.
+  const bool is_written =
+      member_.tenure().lease().written().lease_end_ns == member_.self().lease_end_tai_ns;
+  if (awaits_record && is_written) member_.tenure().renew_now();
   for (auto& [start, receiver] : receivers_) {
     if (receiver.has.kept < kept) receiver.awaited_from = std::max(receiver.awaited_from, kept + 1);
   }

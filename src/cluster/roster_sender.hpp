@@ -58,6 +58,7 @@ class RosterSender {
     std::uint64_t start = 0;
     RosterReceipt has;
     bool has_answered = false;
+    bool was_prompt = false;  // its last receipt was not late
     Nanoseconds told_end_ns = kLongAgo;
     std::uint64_t awaited_from = 1;  // see RosterUpdate
     std::uint64_t sent = 0;          // through this version
@@ -74,6 +75,7 @@ class RosterSender {
   void leave_behind(const Receiver& receiver, Nanoseconds now_ns);
   [[nodiscard]] bool is_gone(const Receiver& receiver) const;
   [[nodiscard]] bool is_late(const Receiver& receiver, Nanoseconds now_ns) const;
+  [[nodiscard]] bool has_fallen_silent(const Receiver& receiver, Nanoseconds now_ns) const;
   [[nodiscard]] bool is_waited_for(const Receiver& receiver) const;
   void serve(Receiver& receiver, Nanoseconds now_ns, std::vector<RosterUpdate>& updates);
   [[nodiscard]] RosterUpdate update_after(std::uint64_t version, const Receiver& receiver) const;

@@ -22,8 +22,8 @@ constexpr LockKey kName{.namespace_id = 5, .key = {}};
 // Node 0 has the roster, node 1 the copy.
 class Rosters : public ::testing::Test {
  protected:
-  Rosters() {
-    EXPECT_TRUE(world_.run(10 * kSecond, [this] { return world_.served(1) == kSlotCount / 2; }));
+  explicit Rosters(std::size_t nodes = 2) : world_(nodes) {
+    EXPECT_TRUE(world_.run(10 * kSecond, [&] { return world_.served(1) == kSlotCount / nodes; }));
     world_.run(world_.options.grace_ns);
     for (std::size_t i = 0; i < kSlotCount; ++i) {
       const SlotEntry& slot = world_.member(0).map().slots[i];
@@ -31,6 +31,7 @@ class Rosters : public ::testing::Test {
       duties_.slots[i].epoch = slot.epoch;
     }
     roster_.follow(nullptr, duties_);
+    if (nodes == 3) third_.emplace(world_.member(2));
     run(200 * kMillisecond);
   }
 
@@ -42,12 +43,15 @@ class Rosters : public ::testing::Test {
         sender_.prepare_record(now);
         for (const RosterUpdate& update : sender_.step(now)) deliver(write(update, now));
       }
+      if (third_) static_cast<void>(third_->step(now));
       for (Standby::Window& window : standby_.step(now)) windows_.push_back(std::move(window));
       return false;
     });
   }
   void deliver(const std::vector<std::uint8_t>& datagram) {
     EXPECT_LE(datagram.size(), wire::datagram_bytes(wire::kOpsSentMax));
+    if (const auto update = read_roster_update(datagram, 3))
+      return sender_.received(third_.value().received(*update).value());
     if (is_lost_()) return;
     const auto receipt = standby_.received(read_roster_update(datagram, 2).value());
     sender_.received(read_roster_receipt(write(receipt.value(), {}), 1).value());
@@ -77,9 +81,10 @@ class Rosters : public ::testing::Test {
   Ledger ledger_{options_, keyring_, std::pmr::new_delete_resource()};
   Roster roster_{options_, ledger_, std::pmr::new_delete_resource()};
   Duties duties_;
-  ClusterWorld world_{2};
+  ClusterWorld world_;
   RosterSender sender_{world_.member(0), {&roster_}};
   Standby standby_{world_.member(1)};
+  std::optional<Standby> third_;
   std::function<bool()> is_lost_ = [] { return false; };
   std::vector<Standby::Window> windows_;
 };
@@ -166,6 +171,42 @@ TEST_F(Rosters, AfterTheGraceItsRecordHasNoRosterAndNothingWaitsForIt) {
   run(2 * kMillisecond);
   EXPECT_TRUE(roster_.is_confirmed(session));
 }
+
+// The parameter is the time between the two failures, in milliseconds.
+class RostersOfThree : public Rosters, public ::testing::WithParamInterface<int> {
+ protected:
+  RostersOfThree() : Rosters(3) {}
+
+  void cut_off_standby() {
+    is_lost_ = [] { return true; };
+    world_.node(1).reaches_peers = false;
+  }
+};
+
+TEST_P(RostersOfThree, AStandbyThatIsCutOffBeforeTheOwnerFailsFindsTheRosterInTheRecord) {
+  busy_session();
+  run(5 * kMillisecond);
+  cut_off_standby();
+  const std::uint32_t session = busy_session();
+  run(GetParam() * kMillisecond);
+  const std::size_t confirmed = roster_.is_confirmed(session) ? 2 : 1;
+  world_.node(0).running = false;
+  run(500 * kMillisecond);
+  ASSERT_EQ(windows_.size(), 1U);
+  EXPECT_GE(windows_[0].sessions, confirmed);
+}
+
+TEST_P(RostersOfThree, MeanwhileASessionWaitsForAWriteButNotForTheNextRenewal) {
+  world_.store_delay_ns = kMillisecond;
+  cut_off_standby();
+  run(world_.options.ownership_ns + GetParam() * kMillisecond);
+  const std::uint32_t session = busy_session();
+  run(world_.options.renew_ns / 2);
+  EXPECT_TRUE(roster_.is_confirmed(session));
+}
+
+INSTANTIATE_TEST_SUITE_P(Apart, RostersOfThree,
+                         ::testing::Values(10, 20, 30, 40, 50, 60, 80, 150, 300));
 
 TEST_F(Rosters, ARosterThatIsTooLongForARecordIsLeftOut) {
   for (int i = 0; i < 1000; ++i) busy_session();
