@@ -6,6 +6,7 @@ usage: mutate.py TOP --check            do all places still fit?
                                         includes the sources of each FOLDER, from there if changed
 Python 3, standard library only.
 """
+import hashlib
 import pathlib
 import sys
 
@@ -66,6 +67,13 @@ def write(path, text):
         path.write_text(text, encoding="utf-8")
 
 
+def stamp(files, folder):
+    """A comment that changes with every copy that `folder` may include. ninja does not know that
+    this script writes the copies, so without the comment it would compile them one run too late."""
+    used = (text for path, text in files.items() if path.startswith(f"{folder}/") or path.endswith(".hpp"))
+    return f"// {hashlib.sha256(''.join(used).encode()).hexdigest()}\n"
+
+
 def table():
     clusters = {name for name, _, _ in CLUSTER_MUTATIONS}
     rows = "".join(f'    {{"{name}", "{what}", {"true" if name in clusters else "false"}}},\n'
@@ -95,7 +103,7 @@ def main():
                        if path.name not in LEFT_OUT)
         sources = ((tree if f"{folder}/{name}" in files else top) / folder / name for name in names)
         write(out / f"mutant_{pathlib.Path(folder).name}.cpp",
-              "".join(f'#include "{source.resolve()}"\n' for source in sources))
+              stamp(files, folder) + "".join(f'#include "{source.resolve()}"\n' for source in sources))
     write(out / "mutant_table.cpp", table())
 
 
