@@ -97,7 +97,7 @@ std::size_t ClusterCore::close_idle(const LocalTime& now, std::span<std::uint8_t
   link->touch().close(now);
   const std::size_t bytes = link->touch().next_datagram(now, out);
   to = link->endpoint;
-  of_closed_ += link->core().counters();
+  router_.retire(*link);
   return bytes;
 }
 
@@ -246,9 +246,7 @@ std::size_t ClusterCore::locks_held() const {
 }
 
 SessionCounters ClusterCore::counters() const {
-  SessionCounters sum = of_closed_;
-  for (const auto& link : router_.links()) sum += link->core().counters();
-  return sum;
+  return router_.counters();
 }
 
 }  // namespace driftlock::client

@@ -138,7 +138,6 @@ class ClusterCore {
   Reclaims reclaims_{options_, router_, events_};
   Operations operations_{options_, router_, reclaims_, memory_};
   Farewell farewell_;
-  SessionCounters of_closed_;  // of the links that are gone
   bool has_used_life_ = false;
   std::uint32_t opens_trusted_ = 1;  // see change_life_after_silence()
   bool told_open_ = false;

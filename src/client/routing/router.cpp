@@ -204,8 +204,16 @@ std::unique_ptr<Link> Router::take_idle(bool locks_move, const LocalTime& now) {
 void Router::forget_unopened() {
   if (map_.version() != 0 || links_.size() < 2 || !is_open()) return;
   std::erase_if(links_, [this](const auto& link) {
-    return link->core().session_id() == 0 && link->ours.empty() && !fetch_.asks(*link);
+    if (link->core().session_id() != 0 || !link->ours.empty() || fetch_.asks(*link)) return false;
+    retire(*link);
+    return true;
   });
+}
+
+SessionCounters Router::counters() const {
+  SessionCounters sum = of_retired_;
+  for (const auto& link : links_) sum += link->core().counters();
+  return sum;
 }
 
 // It names all owners: any of them may succeed one that has this client on its roster.

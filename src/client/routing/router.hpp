@@ -49,8 +49,11 @@ class Router {
     return now.local_ns >= idle_check_ns_;
   }
   // Removes a link that holds nothing, has not been used lately and is no spare; null if there is
-  // none. The caller closes its session.
+  // none. The caller closes its session, and then calls retire().
   [[nodiscard]] std::unique_ptr<Link> take_idle(bool locks_move, const LocalTime& now);
+  void retire(const Link& link) { of_retired_ += link.core().counters(); }
+  // The sums over all links, including the retired ones.
+  [[nodiscard]] SessionCounters counters() const;
   void note_sent(const Link& link, const LocalTime& now);
   [[nodiscard]] Nanoseconds search_at() const { return search_at_ns_; }
   void search(const std::vector<Endpoint>& servers, const LocalTime& now);
@@ -73,6 +76,7 @@ class Router {
   std::size_t servers_tried_ = 0;
   Nanoseconds next_server_at_ns_ = kNever;
   bool closing_ = false;
+  SessionCounters of_retired_;
 };
 
 }  // namespace driftlock::client
