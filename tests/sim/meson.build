@@ -63,6 +63,7 @@ foreach name, options : {
   'reclaim_at_an_owner_with_an_older_map': '--seed 29704707 --nodes 5 --faults all',
   'slots_for_a_node_that_has_left': '--seed 30101944 --nodes 7 --faults all',
   'counters_of_a_forgotten_link': '--seed 32012061 --nodes 3 --faults all',
+  'restart_after_a_release_was_given_up': '--seed 32110830 --nodes 3 --faults all',
   'accused_without_a_comparison': '--seed 30104115 --nodes 7 --faults all --keep 1,13,15,21,25,29',
   'outvoted_and_then_cut_off': '--seed 30102192 --nodes 7 --faults all',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',

@@ -156,6 +156,12 @@ void Locking::begin_release(std::uint64_t token) {
   }
 }
 
+void Locking::release_unwanted(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
+                               const LocalTime& now) {
+  held_.begin_release(token);
+  outbox_.release(name, token, delay_ns, now);
+}
+
 void Locking::finish(Flight& flight, Verdict verdict, const wire::Reply& reply,
                      const LocalTime& now) {
   const OperationId id = flights_.end(flight);
@@ -201,15 +207,11 @@ void Locking::note_grants(const Flight& flight, const wire::Reply& reply, Comple
   const wire::Request& record = flight.record;
   // If the program was already told that no answer came, the library must release the grant.
   const bool unwanted = flight.asker == Asker::kNobody;
-  const auto give_back = [&](const LockName& name, std::uint64_t token) {
-    held_.begin_release(token);  // so that it is not reclaimed if the node restarts first
-    outbox_.release(name, token, 0, now);
-  };
   std::shared_ptr<LockView> lock;
   if (record.op == wire::Op::kAcquire) {
     lock = held_.grant(wire::as<wire::AcquireRequest>(record), {reply.token, reply.ticket},
                        lease_.view(), now, reply.map_version);
-    if (unwanted) give_back(name_in(record), reply.token);
+    if (unwanted) release_unwanted(name_in(record), reply.token, 0, now);
   } else if (record.op == wire::Op::kConvert) {
     lock = held_.convert(wire::token_of(record), record.mode, {reply.token, reply.ticket});
     early_.confirm(reply.token, now);
@@ -226,7 +228,7 @@ void Locking::note_grants(const Flight& flight, const wire::Reply& reply, Comple
       member.key = name.bytes;
       auto view = held_.grant(member, flight.grants[i], lease_.view(), now, reply.map_version);
       if (told != nullptr) told->group.push_back({flight.grants[i].token, std::move(view)});
-      if (unwanted) give_back(name, flight.grants[i].token);
+      if (unwanted) release_unwanted(name, flight.grants[i].token, 0, now);
     }
   }
   if (told != nullptr) told->lock = std::move(lock);
@@ -247,8 +249,7 @@ void Locking::note_release(const Flight& flight, wire::Status status, const Loca
     // The client holds the lock until some owner confirms the release. A program's release is sent
     // again by ClusterCore.
     if (flight.asker == Asker::kProgram) return;
-    ++held->releasing;
-    return outbox_.release(name_in(flight.record), token, kElsewhereNs, now);
+    return release_unwanted(name_in(flight.record), token, kElsewhereNs, now);
   }
   if (status == wire::Status::kOk && --held->depth > 0) return;
   if (flights_.may_take_again(name_in(flight.record))) held_.expect_again(token);

@@ -34,6 +34,10 @@ class Locking {
   [[nodiscard]] std::optional<Completion> take_early_grant(const Operation& operation,
                                                            const LocalTime& now);
   void begin_release(std::uint64_t token);
+  // The library releases a hold for which no program waits. If the node restarts first, the hold is
+  // not reclaimed.
+  void release_unwanted(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
+                        const LocalTime& now);
   // Ends a flight, applies its answer to the holds, and tells its asker.
   void finish(Flight& flight, Verdict verdict, const wire::Reply& reply, const LocalTime& now);
   void settle_reclaim(Flight& flight, const wire::Reply& reply, const LocalTime& now);

@@ -128,7 +128,7 @@ class SessionCore {
   // Releases in the background after `delay_ns`; retries until acknowledged.
   void release_unwanted(const LockName& name, std::uint64_t token, Nanoseconds delay_ns,
                         const LocalTime& now) {
-    session_.outbox.release(name, token, delay_ns, now);
+    locking_.release_unwanted(name, token, delay_ns, now);
   }
   // Takes an operation back without an answer. False if it may have been sent.
   [[nodiscard]] bool withdraw(OperationId id) { return session_.outbox.erase(id); }

@@ -312,6 +312,26 @@ TEST_F(ClientInCluster, AGrantThatCameTooLateIsNotReclaimedAfterARestart) {
   EXPECT_EQ(held_at_nodes(), 0U);
 }
 
+TEST_F(ClientInCluster, AReleaseThatItsProgramGaveUpIsNotUndoneByARestart) {
+  begin(1);
+  const std::size_t owner = slot(0) % 2;
+  Operation release;
+  release.op = wire::Op::kRelease;
+  release.name = name(0);
+  release.token = done_.at(0).reply.token;
+  release.patience_ns = 50 * kMillisecond;
+  nodes_[owner].engine->set_serve_until(kLongAgo);
+  client_->submit(release, now());
+  run(100 * kMillisecond);
+  ASSERT_EQ(done_.at(1).reply.status, wire::Status::kWrongOwner);
+  start(owner, 9);
+  give(slot(0), owner, 9);
+  tell_all();
+  run(3 * kSecond);
+  EXPECT_EQ(client_->locks_held(), 0U);
+  EXPECT_EQ(held_at_nodes(), 0U);
+}
+
 // Node 2 has not heard of the take-over, and would take the session off its roster.
 TEST_F(ClientInCluster, ASessionAtTheFormerOwnerStaysUntilItsLocksAreReclaimed) {
   begin(8);
