@@ -80,7 +80,11 @@ class Standby {
   };
   using Losses = std::set<const Loss*>;
   // What a slot needs from the rosters of its earlier owners.
-  enum class Need : std::uint8_t { kNothing, kLivesOfStandIns, kHolders };
+  enum class Need : std::uint8_t {
+    kNothing,
+    kLivesOfStandIns,  // the sessions that the last owner's stand-ins represent
+    kHolders,          // all sessions, because the last owner's roster lacks some holders
+  };
 
   void follow_map(const ClockReading& now);
   void note_losses(const SlotMap& map, const ClockReading& now);
