@@ -242,6 +242,7 @@ int holders_command(const HoldersSettings& settings, const Report& report) {
     if (!lines.empty()) lines += "\n";
     lines += lock_label(lock) + "  " + text(lock, "mode") + "  waiting " + text(lock, "waiters") +
              (lock.contains("node") ? "  at node " + text(lock, "node") : "");
+    if (lock.contains("permits_max")) lines += "  size " + text(lock, "permits_max");
     if (lock.contains("expected_wait_ns"))
       lines += "  expected wait " + format_duration(number(lock, "expected_wait_ns"));
     if (member(lock, "rising") == true) lines += "  contention is rising";

@@ -91,6 +91,7 @@ json entry_answer(const HoldsView& view, const LockLook& look, const LockLook::E
               {"waiters", entry.waiters}};
   for (const LockLook::Holder& holder : holders)
     answer["holders"].push_back(holder_answer(view, look, entry, holder));
+  if (answer["mode"] == "semaphore") answer["permits_max"] = entry.permits_max;
   if (view.cluster != nullptr) answer["node"] = view.node_id();
   return answer;
 }

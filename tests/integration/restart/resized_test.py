@@ -18,6 +18,7 @@ def case_a_semaphore_is_resized(service):
     held = [take(2, wait=30), take(2)]
     raises(driftlock.Refused, "2", take, 3)
     held.append(take(3, resize=True))
+    assert "size 3" in service.command(1, "holders", "pool")[1]
     raises(driftlock.Busy, "pool", take, 3)
     raises(driftlock.Busy, "pool", take, 1, resize=True)
     time.sleep(0.5)  # the request does not wait for the store
