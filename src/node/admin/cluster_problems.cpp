@@ -35,7 +35,8 @@ Problems why_not_serving(const ClusterReport& report, const ClockReading& now) {
            (report.trouble.empty() ? "" : ": " + report.trouble),
        report.has_ended
            ? "give each machine its own cluster.node_id"
-           : "if this lasts, check that etcd and the other nodes run: `driftlock doctor`"}};
+           : "if this lasts, check that etcd and the other nodes run: `driftlock doctor`. If "
+             "machines are lost, follow the manual's page `Recovering`"}};
   for (const ClusterReport::NodeLine& node : report.nodes) {
     if (!node.alive && !is_heard(node, now)) problems.push_back(silence_of(node));
   }
