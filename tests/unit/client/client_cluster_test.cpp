@@ -322,9 +322,9 @@ TEST_F(ClientInCluster, AReleaseThatItsProgramGaveUpIsNotUndoneByARestart) {
   release.patience_ns = 50 * kMillisecond;
   nodes_[owner].engine->set_serve_until(kLongAgo);
   client_->submit(release, now());
-  run(100 * kMillisecond);
+  for (int i = 0; i < 100 && done_.size() < 2; ++i) run(kMillisecond);
   ASSERT_EQ(done_.at(1).reply.status, wire::Status::kWrongOwner);
-  start(owner, 9);
+  start(owner, 9);  // before it has answered the library's own release
   give(slot(0), owner, 9);
   tell_all();
   run(3 * kSecond);
