@@ -24,9 +24,8 @@ std::uint64_t digest_of(const OpenGate::Open& open) {
   return XXH3_64bits_withSeed(nonce.data(), nonce.size(), open.client_id);
 }
 
-Mac sign_address(const SecretKey& key, const OpenGate::Open& open, const wire::Bytes16& nonce,
-                 std::int64_t period) {
-  const Endpoint& peer = open.context.peer;
+Mac sign_address(const SecretKey& key, std::uint64_t client_id, const Endpoint& peer,
+                 const wire::Bytes16& nonce, std::int64_t period) {
   struct [[gnu::packed]] {
     std::uint8_t label = 'C';
     std::uint64_t client_id = 0;
@@ -36,7 +35,7 @@ Mac sign_address(const SecretKey& key, const OpenGate::Open& open, const wire::B
     std::int64_t period = 0;
     Ipv6Address ipv6{};
   } message;
-  message.client_id = open.client_id;
+  message.client_id = client_id;
   message.nonce = nonce;
   message.ipv4 = peer.ipv4;
   message.ipv6 = peer.ipv6;
@@ -46,10 +45,14 @@ Mac sign_address(const SecretKey& key, const OpenGate::Open& open, const wire::B
   return compute_mac(key, {reinterpret_cast<const std::uint8_t*>(&message), bytes});
 }
 
-// A pass, in the form that an open carries in its cookie field.
+// A pass, in the form that an open carries in its cookie field. It does not cover the UDP port,
+// because a client or a NAT may use another port for each node (RFC 9000, section 8.1.3).
 wire::Bytes16 pass_of_age(const SecretKey& key, const OpenGate::Open& open, int age) {
   constexpr int kPassShift = 46;  // a pass is good for 19 to 39 hours
-  Mac pass = sign_address(key, open, {}, (open.context.now.tai.middle() >> kPassShift) - age);
+  Endpoint host = open.context.peer;
+  host.udp_port = 0;
+  Mac pass = sign_address(key, open.client_id, host, {},
+                          (open.context.now.tai.middle() >> kPassShift) - age);
   std::fill(pass.begin() + sizeof(wire::PassProof), pass.end(), 0);
   return pass;
 }
@@ -69,7 +72,7 @@ OpenGate::OpenGate(const SecretKey& secret, const SecretKey& cluster_secret,
 
 wire::Bytes16 OpenGate::proof_of_address(const Open& open, int age) const {
   constexpr int kCookieShift = 34;  // a cookie is good for 17 to 34 seconds
-  return sign_address(secret_, open, open.request.client_nonce,
+  return sign_address(secret_, open.client_id, open.context.peer, open.request.client_nonce,
                       (open.context.now.tai.middle() >> kCookieShift) - age);
 }
 

@@ -45,8 +45,13 @@ TEST_F(PassAtGate, ItIsForOneClientAtOneAddressInOneCluster) {
   EXPECT_FALSE(admits(8));
   const OpenGate stranger(kSecondNode, kFirst, sessions_, std::pmr::new_delete_resource());
   EXPECT_FALSE(stranger.admit({7, request_, context_}, &duties_));
-  ++context_.peer.udp_port;
+  ++context_.peer.ipv4;
   EXPECT_FALSE(admits());
+}
+
+TEST_F(PassAtGate, ItHoldsForTheClientsOtherSockets) {
+  ++context_.peer.udp_port;
+  EXPECT_TRUE(admits());
 }
 
 TEST_F(PassAtGate, ItIsForOneOwnerOfTheSlot) {
