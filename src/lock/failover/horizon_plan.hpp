@@ -41,7 +41,8 @@ struct EarlierLeases {
 
 class HorizonPlan {
  public:
-  // A horizon less than `least` past the needed one is raised to `ahead` past it.
+  // A horizon less than `least` past the needed one is raised to `ahead` past it. Both grow
+  // with the time that the disk has lately taken for a write.
   struct Steps {
     Duration ahead{};
     Duration least{};
@@ -52,9 +53,10 @@ class HorizonPlan {
   // record must be written for another reason.
   [[nodiscard]] std::optional<LeaseHorizon> look(const ClockNow& now, SteadyInstant needed,
                                                  bool is_outdated);
-  // The last result of look() is on the disk. tell(until) must let the engines renew long sessions
-  // until then, so that the sessions that are confirmed next get their whole term.
-  void written(const std::function<void(SteadyInstant)>& tell);
+  // The last result of look() is on the disk, after a write that `took` this time. tell(until) must
+  // let the engines renew long sessions until then, so that the sessions that are confirmed next
+  // get their whole term.
+  void written(Duration took, const std::function<void(SteadyInstant)>& tell);
 
   [[nodiscard]] SteadyInstant usual() const { return disk_.usual; }
   // Adds the leases of earlier incarnations that may still run.
@@ -67,11 +69,13 @@ class HorizonPlan {
     SteadyInstant renewals;  // long sessions may be renewed until then
   };
 
+  [[nodiscard]] Steps steps() const;
   [[nodiscard]] bool take_news();
   [[nodiscard]] LeaseHorizon with_long_sessions(LeaseHorizon horizon, SteadyInstant renewals) const;
   void confirm_news();
 
-  const Steps steps_;
+  const Steps usual_steps_;
+  Duration write_time_{};  // the longest lately
   EarlierLeases before_;
   const std::vector<Roster*> rosters_;
   std::vector<std::uint64_t> taken_;  // by lcore: the number of the last news

@@ -108,12 +108,13 @@ void HorizonThread::record(const LeaseHorizon& horizon, const ClockReading& now)
   note_writing(began);
   const Status recorded = write(horizon, now, false);
   note_writing(std::nullopt);
-  if (const auto took = std::chrono::steady_clock::now() - began; took >= kWriteHangsAfter) {
+  const auto took = std::chrono::steady_clock::now() - began;
+  if (took >= kWriteHangsAfter) {
     log_line(LogLevel::kWarning, "the disk of the state directory is slow",
              {{"write_ms", std::to_string(took / std::chrono::milliseconds(1))}});
   }
   if (recorded.ok()) {
-    plan_.written([this](SteadyInstant until) {
+    plan_.written(took, [this](SteadyInstant until) {
       for (const auto& lcore : lcores_) lcore->engine->set_long_renewals(until.ns);
     });
     on_disk_.store(plan_.usual(), std::memory_order_relaxed);

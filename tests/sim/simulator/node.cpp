@@ -159,7 +159,7 @@ void SimNode::start(RosterCopy* roster_copy, Duration unrecorded) {
   horizon_.emplace(HorizonPlan::Steps{step, step / 2}, leases_before_,
                    plan_.clustered ? std::vector<Roster*>() : std::vector{&engine_->roster()});
   writing_ = next_record();
-  if (writing_) finish_writing();
+  if (writing_) finish_writing({});
   backlog_ = std::make_unique<Backlog<SimPort>>(port_, kBacklog);
   fast_path_ = std::make_unique<Fast>(*backlog_, time_, *engine_, predictor_, *counters_);
   predictor_.restart();
@@ -367,22 +367,22 @@ std::optional<SimNode::Written> SimNode::next_record() {
                  *due};
 }
 
-void SimNode::finish_writing() {
+void SimNode::finish_writing(Duration took) {
   written_ = *std::exchange(writing_, std::nullopt);
   if (events_.tracing()) {
     const Nanoseconds ahead_ns = written_.horizon.last() + written_.jumped_ns - written_.tai_ns;
     trace("has a horizon on disk, " + std::to_string(ahead_ns / kMillisecond) + " ms ahead");
   }
-  horizon_->written([this](SteadyInstant until) { engine_->set_long_renewals(until.ns); });
+  horizon_->written(took, [this](SteadyInstant until) { engine_->set_long_renewals(until.ns); });
 }
 
 // Another thread of the daemon sees to the horizon (HorizonThread). Writing takes a while.
 void SimNode::look_at_horizon() {
   if (writing_ || !(writing_ = next_record())) return;
   events_.after(disk_stalls_for() + random_.spread(100 * kMicrosecond, 50 * kMillisecond),
-                [this, life = life_] {
+                [this, life = life_, began_ns = events_.now_ns()] {
                   if (life != life_) return;
-                  if (!disk_fails()) return finish_writing();
+                  if (!disk_fails()) return finish_writing(Duration(events_.now_ns() - began_ns));
                   if (random_.chance(0.3)) written_ = *writing_;  // only the last sync has failed
                   writing_.reset();
                 });

@@ -157,7 +157,7 @@ class SimNode {
     Duration unrecorded{};
   };
   [[nodiscard]] std::optional<Written> next_record();
-  void finish_writing();
+  void finish_writing(Duration took);
   bool notice_step(const ClockReading& now);
   void look_at_horizon();
   void plan_turn(Nanoseconds when_ns);

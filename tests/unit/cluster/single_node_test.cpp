@@ -57,7 +57,7 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
     const auto due = plan_->look(now, now.latest() + std::chrono::seconds(5), false);
     if (!due || disk_fails_) return;
     disk_ = *due;
-    plan_->written([this](SteadyInstant until) { node_->set_long_renewals(until.ns); });
+    plan_->written({}, [this](SteadyInstant until) { node_->set_long_renewals(until.ns); });
   }
   void run(Nanoseconds ns) {
     for (const Nanoseconds end_ns = now_ns_ + ns; now_ns_ < end_ns;) {

@@ -55,7 +55,7 @@ class HorizonPlanTest : public testing::Test {
                         steps_s * kSecond});
     const auto due = plan.look(now, {needed_s * kSecond}, false);
     if (!due) return std::nullopt;
-    plan.written([](SteadyInstant) {});
+    plan.written({}, [](SteadyInstant) {});
     return due->of_all() / kSecond;
   }
 };
@@ -65,6 +65,42 @@ TEST_F(HorizonPlanTest, TheDiskIsAheadOfWhatIsNeeded) {
   EXPECT_EQ(turn(plan, 95, 100), 104);
   EXPECT_EQ(turn(plan, 98, 103), std::nullopt);
   EXPECT_EQ(turn(plan, 99, 104), 108);
+}
+
+// Each write takes `write_s`. Returns for how many seconds the disk lacked the needed horizon.
+int seconds_behind(HorizonPlan& plan, Nanoseconds& now_s, Nanoseconds for_s, Nanoseconds write_s) {
+  int behind = 0;
+  Nanoseconds written_at_s = kNever;
+  for (const Nanoseconds end_s = now_s + for_s; now_s < end_s || written_at_s != kNever; ++now_s) {
+    const ClockNow now({Interval::around(now_s * kSecond, 0), 0, ClockState::kSync});
+    const SteadyInstant needed{(now_s + 5) * kSecond};
+    if (written_at_s == kNever && plan.look(now, needed, false)) written_at_s = now_s + write_s;
+    if (now_s >= written_at_s) {
+      plan.written(Duration(write_s * kSecond), [](SteadyInstant) {});
+      written_at_s = kNever;
+    }
+    behind += plan.usual() < needed ? 1 : 0;
+  }
+  return behind;
+}
+
+TEST_F(HorizonPlanTest, ASlowDiskIsWrittenFurtherAhead) {
+  for (const Nanoseconds write_s : {1, 2, 3, 5}) {
+    HorizonPlan plan(kSteps, {}, {});
+    Nanoseconds now_s = 100;
+    seconds_behind(plan, now_s, 20, write_s);
+    EXPECT_EQ(seconds_behind(plan, now_s, 300, write_s), 0) << write_s;
+  }
+}
+
+TEST_F(HorizonPlanTest, AHangRaisesTheHorizonOnlyWithinALimitAndForAWhile) {
+  HorizonPlan plan(kSteps, {}, {});
+  Nanoseconds now_s = 100;
+  seconds_behind(plan, now_s, 1, 600);
+  seconds_behind(plan, now_s, 1, 0);
+  EXPECT_LE(plan.usual().ns, (now_s + 5 + 18) * kSecond);
+  seconds_behind(plan, now_s, 150, 0);
+  EXPECT_LE(plan.usual().ns, (now_s + 5 + 4) * kSecond);
 }
 
 TEST_F(HorizonPlanTest, TheHorizonForAllSlotsNeverFalls) {
