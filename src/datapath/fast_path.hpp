@@ -110,6 +110,7 @@ class FastPath {
                                            const View& view);
   void serve_open(const Datagram& datagram, const RequestContext& context);
   void serve_witness(std::size_t index, const RequestContext& context);
+  [[nodiscard]] bool serve_first_map(const Datagram& datagram);
   void serve_first_acquire(std::uint8_t* record, std::uint64_t session_id,
                            const RequestContext& context);
   [[gnu::always_inline]] inline void serve_operations(const Datagram& datagram,

@@ -23,7 +23,8 @@ void FastPath<P, C, O>::serve_open(const Datagram& datagram, const RequestContex
   const auto request = wire::load<wire::OpenRequest>(wire::record(datagram.payload, 0));
   const wire::OpenReply opened = engine_.open(client_id, key, request, context);
   answer(0, opened);
-  for (std::size_t op = 1; op < header.op_count; ++op) {
+  const bool has_map = (opened.features & wire::kMapsAtOpen) != 0 && serve_first_map(datagram);
+  for (std::size_t op = 1; !has_map && op < header.op_count; ++op) {
     std::uint8_t* record = wire::record(datagram.payload, op);
     wire::OpenReply refusal;
     refusal.op = static_cast<wire::Op>(*record);
@@ -38,6 +39,22 @@ void FastPath<P, C, O>::serve_open(const Datagram& datagram, const RequestContex
   }
   header.kind = wire::Kind::kReply;
   finish(datagram, key, false, context.received);
+}
+
+// False if the rest of the datagram is not one request for the slot map.
+template <Port P, Clock C, Observer O>
+bool FastPath<P, C, O>::serve_first_map(const Datagram& datagram) {
+  const std::size_t records = wire::view<wire::Header>(datagram.payload).op_count;
+  if (records < 2) return false;
+  std::uint8_t* record = wire::record(datagram.payload, 1);
+  const auto request = wire::load<wire::SlotMapRequest>(record);
+  if (request.op != wire::Op::kSlotMap || request.more_count != records - 2) return false;
+  std::array<wire::More, wire::kOpsMax> more{};
+  const wire::SlotMapReply reply = engine_.first_map(request, {more.data(), request.more_count});
+  wire::store(record, reply);
+  for (std::size_t i = 0; i < request.more_count; ++i)
+    wire::store(wire::record(datagram.payload, 2 + i), more[i]);
+  return true;
 }
 
 template <Port P, Clock C, Observer O>

@@ -107,6 +107,15 @@ wire::OpenReply Engine::open(std::uint64_t client_id, const SecretKey& client_ke
   return sessions_.open(client_id, client_key, request, context);
 }
 
+wire::SlotMapReply Engine::first_map(const wire::SlotMapRequest& request,
+                                     std::span<wire::More> more) {
+  wire::SlotMapReply reply;
+  reply.op = request.op;
+  reply.slot = wire::kNoSlot;
+  authority_.ownership.write_map(request, more, reply);
+  return reply;
+}
+
 std::uint32_t Engine::witness(std::uint64_t client_id, const wire::WitnessRecord& report,
                               const ClockReading& now) {
   if (report.has_closed != 0) {

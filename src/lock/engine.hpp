@@ -63,6 +63,9 @@ class Engine {
   [[nodiscard]] wire::OpenReply open(std::uint64_t client_id, const SecretKey& client_key,
                                      const wire::OpenRequest& request,
                                      const RequestContext& context);
+  // Answers a request for the slot map that follows an open, and so has no session.
+  [[nodiscard]] wire::SlotMapReply first_map(const wire::SlotMapRequest& request,
+                                             std::span<wire::More> more);
   // Acts on an agent's verified report. Returns the client's newest active session, or kNil.
   std::uint32_t witness(std::uint64_t client_id, const wire::WitnessRecord& report,
                         const ClockReading& now);

@@ -57,6 +57,11 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   if (!admitted) {
     reply.status = Status::kCookie;
     reply.cookie = gate_.cookie_for({client_id, request, context});
+    // Like the cookie, the pass reaches only a client at this address.
+    if (ledger_.options.clustered && (request.flags & wire::kWithPass) != 0) {
+      reply.features = wire::kMapsAtOpen;
+      reply.pass = gate_.pass_for({client_id, request, context});
+    }
     return reply;
   }
   std::uint32_t index = *admitted;

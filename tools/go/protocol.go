@@ -142,6 +142,7 @@ const (
 	featureKeepsLocks     = 1 << 12
 	featureResumesHolds   = 1 << 13
 	featureAwaitsReclaims = 1 << 14
+	featureMapsAtOpen     = 1 << 15
 )
 
 // The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key`

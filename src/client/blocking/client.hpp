@@ -60,6 +60,9 @@ struct ClientOptions {
   // If an acquire ends unanswered within patience_ns while a session is open, its status is
   // kTimeout. For callers that use client::patience_after().
   bool short_waits_time_out = false;
+  // If false, close() does not wait for a distant node's answer, provided that the client holds
+  // nothing. If that close is lost, the empty session ends with its lease.
+  bool awaits_distant_close = true;
 };
 
 struct LockOptions {

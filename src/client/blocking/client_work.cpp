@@ -97,13 +97,20 @@ bool Client::is_closing() const {
 void Client::close() {
   if (!is_ours()) return;
   if (Held held(mutex_); !stopping_) {
+    constexpr Nanoseconds kDistantNs = 20 * kMillisecond;
+    const bool leaves_at_once = !options_.awaits_distant_close &&
+                                core_.primary().round_trip_ns() >= kDistantNs &&
+                                core_.is_at_rest(clock_->read());
     work_.begin_close(options_.patience_ns, local_ns());
     serve_work(clock_->read());
     ++unsent_;
     pass_on(held);
     wake_thread();
     if (work_.runs_on(std::this_thread::get_id())) return;
-    changed_.wait(held, [this] { return stopping_ || (work_.has_closed() && core_.is_closed()); });
+    changed_.wait(held, [&] {
+      const bool is_over = core_.is_closed() || (leaves_at_once && unsent_ == 0);
+      return stopping_ || (work_.has_closed() && is_over);
+    });
   }
   stop();
 }

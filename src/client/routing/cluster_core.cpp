@@ -46,6 +46,12 @@ bool ClusterCore::idle() const {
          std::ranges::all_of(router_.links(), [](const auto& link) { return link->core().idle(); });
 }
 
+bool ClusterCore::is_at_rest(const LocalTime& now) const {
+  return idle() && locks_held() == 0 && !lacks_map() && !reclaims_.has_successors() &&
+         std::ranges::none_of(router_.links(),
+                              [&](const auto& link) { return link->is_mute(now); });
+}
+
 void ClusterCore::receive(const Endpoint& from, std::span<const std::uint8_t> datagram,
                           const LocalTime& now) {
   Link* link = router_.heard_from(from);
@@ -165,7 +171,13 @@ void ClusterCore::collect(Link& link, const LocalTime& now) {
     }
     events_.push_back(event);
   }
-  if (!has_used_life_) change_life_after_silence(link, now);
+  if (has_used_life_) return;
+  change_life_after_silence(link, now);
+  // An operation that went out without a map learns of its owner in the usual way.
+  const std::unique_ptr<FirstMap> first = link.drain().take_first_map();
+  if (first != nullptr && operations_.idle() &&
+      router_.take_first_map(link, std::move(*first), now))
+    apply_map(now);
 }
 
 // Copies of a process must not stay one incarnation: the death of one would free the other's locks.

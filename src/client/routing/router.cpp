@@ -102,7 +102,26 @@ Link& Router::reach(const Endpoint& endpoint, const LocalTime& now) {
     }
   }
   link.touch().open(now);
+  if (options_.first_slot && map_.version() == 0) link.touch().ask_for_map();
   return link;
+}
+
+bool Router::take_first_map(const Link& from, FirstMap first, const LocalTime& now) {
+  if (closing_ || !options_.first_slot || map_.version() != 0) return false;
+  if (!map_.take(first.version, std::move(first.bytes))) return false;
+  forget_unopened_except(&from);
+  std::vector<Endpoint> nodes{from.endpoint};
+  const Endpoint& owner = map_.owners()[*options_.first_slot % kSlotCount];
+  if (owner.udp_port != 0 && owner != from.endpoint) nodes.push_back(owner);
+  for (const Endpoint& node : with_spares(std::move(nodes))) {
+    const auto slot = std::ranges::find(map_.owners(), node) - map_.owners().begin();
+    if (slot == kSlotCount) continue;
+    first.pass.slot = static_cast<std::uint16_t>(slot);
+    first.pass.epoch = map_.epoch(first.pass.slot);
+    if (Link& link = link_to(node, now); link.core().is_closed())
+      link.touch().open(first.pass, now);
+  }
+  return true;
 }
 
 Link& Router::open_link() {
@@ -202,8 +221,12 @@ std::unique_ptr<Link> Router::take_idle(bool locks_move, const LocalTime& now) {
 // The first address that opens a session wins. Another may lead to the same node, where a second
 // session would know nothing of what the first holds.
 void Router::forget_unopened() {
-  if (map_.version() != 0 || links_.size() < 2 || !is_open()) return;
-  std::erase_if(links_, [this](const auto& link) {
+  if (map_.version() == 0 && links_.size() > 1 && is_open()) forget_unopened_except(nullptr);
+}
+
+void Router::forget_unopened_except(const Link* kept) {
+  std::erase_if(links_, [&](const auto& link) {
+    if (link.get() == kept) return false;
     if (link->core().session_id() != 0 || !link->ours.empty() || fetch_.asks(*link)) return false;
     retire(*link);
     return true;

@@ -34,6 +34,9 @@ class Router {
   Link& link_to(const Endpoint& endpoint, const LocalTime& now);
   // Like link_to(), and opens the link's session if it is closed.
   Link& reach(const Endpoint& endpoint, const LocalTime& now);
+  // Takes the map, and begins a session at the owner of SessionOptions::first_slot. False if the
+  // client has a map already.
+  [[nodiscard]] bool take_first_map(const Link& from, FirstMap first, const LocalTime& now);
   // The first link whose session is open, or the first link if none is.
   [[nodiscard]] Link& open_link();
   [[nodiscard]] const SessionCore& primary() const;
@@ -62,6 +65,7 @@ class Router {
   [[nodiscard]] std::uint64_t will_version() const;
 
  private:
+  void forget_unopened_except(const Link* kept);
   [[nodiscard]] std::vector<Endpoint> with_spares(std::vector<Endpoint> nodes) const;
 
   const SessionOptions& options_;

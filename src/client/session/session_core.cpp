@@ -297,8 +297,11 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   sent->nonce = 0;
   const Moment moment = sent->moment;
   const auto reply = wire::load<wire::OpenReply>(wire::record(datagram.data(), 0));
-  const std::optional<Channel> channel = opening_.receive(reply, header, now);
-  if (!channel) return;
+  const std::optional<Channel> channel = opening_.receive(reply, header, moment.local_ns, now);
+  if (!channel) {
+    if (auto map = read_first_map(datagram, now.local_ns)) first_map_ = std::move(map);
+    return;
+  }
   // The node has not restarted, so only unsigned errors say that the old session is over.
   if (holds_by_lease() && header.epoch == session_.epoch) return opening_.postpone(now);
   // The node answers, and not to the old session. If it has restarted, tickets prove what it does

@@ -18,6 +18,7 @@
 #include <optional>
 #include <span>
 
+#include "src/client/session/first_map.hpp"
 #include "src/client/session/introductions.hpp"
 #include "src/client/session/receiver.hpp"
 #include "src/wire/witness.hpp"
@@ -39,6 +40,10 @@ class SessionCore {
 
   void open(const LocalTime& now);
   void open(const Pass& pass, const LocalTime& now);
+  // Call after open() without a pass. take_first_map() then returns the node's map once, if it has
+  // arrived, and otherwise null.
+  void ask_for_map() { opening_.ask_for_map(); }
+  [[nodiscard]] std::unique_ptr<FirstMap> take_first_map() { return std::move(first_map_); }
   // A pass with slot and epoch unset. Nothing if the node issues no passes.
   [[nodiscard]] std::optional<Pass> pass(const LocalTime& now) const;
   // Goes on with a saved session instead of opening one. Its lease is taken as unproven until the
@@ -222,6 +227,7 @@ class SessionCore {
   Introductions introductions_;
 
   wire::PassProof pass_proof_{};
+  std::unique_ptr<FirstMap> first_map_;
   std::uint64_t opened_life_ = 0;  // of the last session, unless a copy of this process has that
   std::uint64_t awaited_life_ = 0;
   Nanoseconds hold_max_ns_ = 0;

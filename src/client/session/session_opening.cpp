@@ -16,7 +16,7 @@ constexpr std::size_t kFirstSlot = 1;  // every session has it
 bool may_go_with_open(const Operation& operation, const Pass& pass, const SessionOptions& options) {
   const bool is_secret = options.encrypt || (pass.features & wire::kEncrypts) != 0;
   return operation.op == wire::Op::kAcquire && operation.waited_ns == 0 && !is_secret &&
-         options.reopen;
+         options.reopen && pass.is_from_session;
 }
 
 }  // namespace
@@ -38,6 +38,7 @@ void Opening::begin_attempt(const LocalTime& now) {
   handshake_ = Handshake(options_, session_.nonces);
   session_.sent.forget_opens();
   opens_for_cookie_ = 0;
+  has_asked_for_map_ = false;
 }
 
 std::size_t Opening::write(const LocalTime& now, std::span<std::uint8_t> out) {
@@ -47,24 +48,26 @@ std::size_t Opening::write(const LocalTime& now, std::span<std::uint8_t> out) {
   if (is_stale || before != std::pair(options_.client_key, options_.encrypt)) begin_attempt(now);
   const std::uint64_t nonce = session_.nonces.next();
   wire::OpenRequest request = handshake_.request(options_);
-  const std::size_t records = pass_ ? show_pass(request, out, now) : 1;
+  const std::size_t records = pass_ ? show_pass(request, out, now) : add_map_request(request, out);
   const std::size_t bytes = wire::datagram_bytes(records);
   write_header(out, options_.client_id, nonce, records, session_.epoch, now);
   wire::store(wire::record(out.data(), 0), request);
   sign_datagram(options_.client_key, out.first(bytes));
   session_.sent.add(nonce, now).opens = true;
   if (tries_ > 0) ++session_.counters.repeated;
-  ++opens_since_cookie_;
+  if (opens_since_cookie_++ == 0) first_sent_ns_ = now.local_ns;
   next_send_ns_ = now.local_ns + session_.retry_ns(tries_++);
   return bytes;
 }
 
 std::optional<Channel> Opening::receive(const wire::OpenReply& reply, const wire::Header& header,
-                                        const LocalTime& now) {
+                                        Nanoseconds sent_ns, const LocalTime& now) {
   if (pass_) session_.heard_local_ns = now.local_ns;
   if (reply.status == wire::Status::kCookie) {
     handshake_.take_cookie(reply.cookie);
-    opens_for_cookie_ = std::exchange(opens_since_cookie_, 0);
+    opens_for_cookie_ = sent_ns == first_sent_ns_ ? 1 : opens_since_cookie_;
+    opens_since_cookie_ = 0;
+    wants_map_ = false;
     next_send_ns_ = now.local_ns;
   } else if (reply.status == wire::Status::kDenied && !options_.encrypt) {  // the node requires it
     options_.encrypt = true;
@@ -112,6 +115,21 @@ bool Opening::complete(const wire::OpenReply& reply, const LocalTime& now) {
     flights_.begin(slots);
   }
   return had_pass;
+}
+
+// A repeat is short, in case the path drops long datagrams. With the flag for a pass, a node of an
+// earlier release ignores the further records.
+std::size_t Opening::add_map_request(wire::OpenRequest& request, std::span<std::uint8_t> out) {
+  if (!wants_map_ || std::exchange(has_asked_for_map_, true)) return 1;
+  constexpr std::size_t kFirstMore = 2;
+  request.flags |= wire::kWithPass;
+  wire::SlotMapRequest map;
+  map.flags = wire::kWithIpv6 | wire::kInRuns;
+  map.more_count = wire::kOpsSentMax - kFirstMore;
+  wire::store(wire::record(out.data(), 1), map);
+  for (std::size_t i = kFirstMore; i < wire::kOpsSentMax; ++i)
+    wire::store(wire::record(out.data(), i), wire::More{});
+  return wire::kOpsSentMax;
 }
 
 std::size_t Opening::show_pass(wire::OpenRequest& request, std::span<std::uint8_t> out,

@@ -1,7 +1,8 @@
 // Opening: the exchange by which a session begins, and its retries. Owned by one thread.
 //
 // With a pass from another node of the cluster, an open needs no cookie and carries an acquire, so
-// the first answer of a new owner is the lock.
+// the first answer of a new owner is the lock. A client's first open may ask for the slot map
+// instead, which then arrives with the cookie and a pass.
 //
 // Invariant: that acquire is the only flight until the session is open, and ends with its attempt.
 #pragma once
@@ -24,6 +25,7 @@ class Opening {
   // Does nothing if an opening is under way.
   void start(const LocalTime& now);
   void use_pass(const Pass& pass) { pass_ = pass; }
+  void ask_for_map() { wants_map_ = true; }
   void stop() { is_active_ = false; }
   // Abandons the session that the node has opened, and tries again after a pause.
   void postpone(const LocalTime& now) {
@@ -44,14 +46,17 @@ class Opening {
   void note_lost_session(const LocalTime& now) { pace_.lost(now.local_ns); }
 
   [[nodiscard]] std::size_t write(const LocalTime& now, std::span<std::uint8_t> out);
-  // Takes an authentic answer. Returns the new session's channel if the node has opened one.
+  // Takes an authentic answer to the open that was sent at `sent_ns`. Returns the new session's
+  // channel if the node has opened one.
   [[nodiscard]] std::optional<Channel> receive(const wire::OpenReply& reply,
-                                               const wire::Header& header, const LocalTime& now);
+                                               const wire::Header& header, Nanoseconds sent_ns,
+                                               const LocalTime& now);
   // Ends the opening, and sets up the request slots. True if the open carried a pass that counts.
   bool complete(const wire::OpenReply& reply, const LocalTime& now);
 
   [[nodiscard]] bool is_active() const { return is_active_; }
-  // How many opens were sent before this handshake got its cookie; 0 without a cookie.
+  // How many opens were sent before this handshake got its cookie; 0 without a cookie. If the first
+  // open was answered, its repeats do not count.
   [[nodiscard]] std::uint32_t opens_for_cookie() const {
     return is_active_ ? opens_for_cookie_ : 0;
   }
@@ -61,7 +66,8 @@ class Opening {
  private:
   void begin_attempt(const LocalTime& now);
   void refuse(wire::Status status, const LocalTime& now);
-  // Returns the number of records in the datagram.
+  // Both return the number of records in the datagram.
+  std::size_t add_map_request(wire::OpenRequest& request, std::span<std::uint8_t> out);
   std::size_t show_pass(wire::OpenRequest& request, std::span<std::uint8_t> out,
                         const LocalTime& now);
   void drop_pass(const LocalTime& now);
@@ -77,11 +83,14 @@ class Opening {
   std::optional<Pass> pass_;
   std::optional<wire::Status> refusal_;
   Nanoseconds next_send_ns_ = 0;
+  Nanoseconds first_sent_ns_ = kLongAgo;  // of the opens since the last cookie
   std::uint32_t opens_since_cookie_ = 0;
   std::uint32_t opens_for_cookie_ = 0;
   std::uint32_t tries_ = 0;
   std::uint32_t refusals_ = 0;
   bool is_active_ = false;
+  bool wants_map_ = false;
+  bool has_asked_for_map_ = false;  // in this attempt
 };
 
 }  // namespace driftlock::client

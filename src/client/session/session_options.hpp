@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,9 @@ struct SessionOptions {
   Nanoseconds resume_within_ns = 0;
   // Random bits from outside the process's memory, by which two copies of the process differ.
   std::function<std::uint64_t()> fresh_random;
+  // The slot of the lock that the program will ask for first. In a cluster, the client then opens a
+  // session at that slot's owner together with its first session.
+  std::optional<std::uint16_t> first_slot;
 
   [[nodiscard]] bool may_resume() const { return resume_within_ns != 0; }
   [[nodiscard]] std::uint8_t slots_at_open() const { return slots != 0 ? slots : 16; }
@@ -72,6 +76,7 @@ struct Pass {
   Nanoseconds until_ns = 0;    // local time at which a session that is still unanswered ends
   std::uint16_t slot = 0;      // a slot that the other node owns under this epoch
   std::uint32_t epoch = 0;
+  bool is_from_session = true;  // otherwise `features` is unknown
 };
 
 }  // namespace driftlock::client

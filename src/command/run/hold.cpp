@@ -22,6 +22,7 @@
 #include "src/command/run/left_lease.hpp"
 #include "src/command/run/process_tree.hpp"
 #include "src/command/run/watchdog.hpp"
+#include "src/wire/slots.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -166,6 +167,11 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   options.session.term_ns = settings.detach && !settings.as_lease ? 0 : settings.term_ns;
   options.session.fixed_term = settings.as_lease;  // nobody stays to renew
   options.session.offers_aes_gcm = false;
+  if (!settings.key.empty()) {
+    const client::LockName name(settings.namespace_id, settings.key);
+    options.session.first_slot = slot_of({name.namespace_id, {name.bytes.data(), name.length}});
+  }
+  options.awaits_distant_close = false;
   options.session.resume_within_ns = settings.resume_within_ns;
   options.session.lock_delay_ms = static_cast<std::uint32_t>(settings.lock_delay_ns / kMillisecond);
   const ClientDescription description = describe_process({.what = settings.tell,

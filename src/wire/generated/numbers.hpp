@@ -264,6 +264,8 @@ inline constexpr std::uint32_t kKeepsLocks = 1U << 12;
 inline constexpr std::uint32_t kResumesHolds = 1U << 13;
 // a single node has restarted, and accepts `former_life` in a reclaim_complete
 inline constexpr std::uint32_t kAwaitsReclaims = 1U << 14;
+// with the status `cookie`: the answer has a pass, and may have the slot map
+inline constexpr std::uint32_t kMapsAtOpen = 1U << 15;
 
 // The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and
 // `names_in_key` apply.

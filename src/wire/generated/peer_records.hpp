@@ -37,8 +37,9 @@ struct [[gnu::packed, gnu::may_alias]] PeerRecord {
   std::uint32_t incarnation = 0;
   // the highest epoch of any token that the sender knows of; 0: not stated
   std::uint32_t highest_epoch = 0;
-  // the number of the request; in operation 3, digests of the client's host and incarnation, or 0;
-  // in operation 9, etcd's revision of the sender's last confirmed renewal, or 0
+  // the number of the request, with the top bit set if the sender will not ask again before this
+  // promise runs low; in operation 3, digests of the client's host and incarnation, or 0; in
+  // operation 9, etcd's revision of the sender's last confirmed renewal, or 0
   std::uint64_t sequence = 0;
   // the newest map that the sender knows
   std::uint64_t map_version = 0;

@@ -121,7 +121,7 @@ struct [[gnu::packed, gnu::may_alias]] OpenReply {
   std::uint32_t features = 0;
   // with `encrypts`: the second half of the node's public key
   std::array<std::uint8_t, 16> public_key_end{};
-  // with `gives_passes`
+  // with `gives_passes` or `maps_at_open`
   std::array<std::uint8_t, 12> pass{};
 };
 static_assert(sizeof(OpenReply) == 96);

@@ -133,6 +133,19 @@ def case_a_cluster_is_known_by_another_address(service):
         run(["nft", "delete table ip service"])
 
 
+def case_a_command_opens_at_the_owner_with_a_pass(service):
+    def count(operation):
+        metrics = urllib.request.urlopen("http://127.0.0.2:9478/metrics").read().decode()
+        return sum(float(line.split()[-1]) for line in metrics.splitlines()
+                   if line.startswith("driftlock_operations_total") and operation in line)
+
+    _, name = names_at_two_nodes(service)
+    assert service.command(1, "run", name, "--", "true")[0] == 0
+    assert count('"release"') >= 1
+    # A repeat of the open has the pass too.
+    assert count('"cookie"') == 0
+
+
 def case_a_long_list_comes_in_pages(service):
     names_at_two_nodes(service)
     client = service.client()

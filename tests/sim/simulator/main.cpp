@@ -92,6 +92,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (options.copies) line += " --copies";
   if (options.runs_job) line += " --run";
   if (options.resumes) line += " --resume";
+  if (options.maps_at_open) line += " --map-at-open";
   if (options.keeps_locks) line += " --kept-locks";
   if (options.advances) line += " --advances";
   if (options.predict == PredictionMode::kShadow) line += " --predict shadow";
@@ -277,7 +278,7 @@ int main(int argc, char** argv) {
   app.add_option("--clients", options.clients, "how many clients; 0: the seed's choice");
   app.add_option("--keys", options.keys, "how many locks; 0: the seed's choice");
   app.add_option("--nodes", options.nodes, "how many nodes; more than one: a cluster")
-      ->check(CLI::Range(1, 30))
+      ->check(CLI::Range(1, 64))
       ->capture_default_str();
   app.add_option("--duration", arguments.duration_s, "with faults, simulated s")
       ->capture_default_str();
@@ -303,6 +304,8 @@ int main(int argc, char** argv) {
   app.add_flag("--run", options.runs_job,
                "the decisions of `driftlock run`, against a model of a job");
   app.add_flag("--resume", options.resumes, "three programs in four may resume their locks");
+  app.add_flag("--map-at-open", options.maps_at_open,
+               "clients fetch the slot map with their first open, as the commands do");
   app.add_flag("--kept-locks", options.keeps_locks,
                "programs also use kept locks, values and groups over several nodes");
   app.add_flag("--advances", options.advances,

@@ -117,9 +117,10 @@ struct SimOptions {
   // A few times, all disks and the coordinator are emptied or rolled back together. All bounds of
   // the nodes' clocks are true.
   bool loses_state = false;
-  bool advances = false;     // locks are granted in advance, to anyone who takes that
-  bool resumes = false;      // most programs may resume their locks
-  bool keeps_locks = false;  // programs also use kept locks, values and groups over several nodes
+  bool advances = false;      // locks are granted in advance, to anyone who takes that
+  bool resumes = false;       // most programs may resume their locks
+  bool maps_at_open = false;  // clients fetch the slot map with their first open
+  bool keeps_locks = false;   // programs also use kept locks, values and groups over several nodes
   // Renewal policy; in `act` it gives wanton orders as well.
   PredictionMode predict = PredictionMode::kOff;
   // Of the seed's faults, only those at these places are injected.

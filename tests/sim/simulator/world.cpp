@@ -235,6 +235,8 @@ void World::make_clients() {
         return (dies || fault.kind == FaultKind::kPartition) && fault.target == static_cast<int>(i);
       });
     }
+    if (options_.maps_at_open)
+      plan.session.first_slot = Random(options_.seed, 900 + i).below(kSlotCount);
     clients_.push_back(std::make_unique<SimClient>(events_, network_, oracle_, history_, plan,
                                                    Random(options_.seed, 100 + i)));
   }

@@ -54,6 +54,7 @@ ADDS_SLOTS = 1 << 11
 KEEPS_LOCKS = 1 << 12
 RESUMES_HOLDS = 1 << 13
 AWAITS_RECLAIMS = 1 << 14
+MAPS_AT_OPEN = 1 << 15
 
 # The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key` apply.
 TAKE_OVER = 1 << 0
