@@ -5,7 +5,8 @@
 
 namespace driftlock::cluster {
 
-// Promises come once in `renew_ns` at any distance, and stop if the link fails in either direction.
+// Promises come once in `renew_ns` at any distance, or later by their lead. They stop if the link
+// fails in either direction.
 bool RecordedRoster::is_wanted(bool misses_receipt, const ClockReading& now) {
   if (now.state == ClockState::kLost) return version_.has_value();
   const MemberOptions& options = member_.options();
@@ -23,7 +24,7 @@ bool RecordedRoster::is_wanted(bool misses_receipt, const ClockReading& now) {
     any_heard_ns = std::max(any_heard_ns, last.came_at_ns);
     if (!seems_alive(peer, now)) continue;
     has_successor = true;
-    misses_one = misses_one || has_fallen_silent(last.came_at_ns);
+    misses_one = misses_one || has_fallen_silent(saturating_add(last.came_at_ns, peer.got_lead_ns));
   }
   // The survivor of two must not wait for the next renewal before it confirms anything.
   if (!has_successor && version_) member_.tenure().renew_now();

@@ -35,6 +35,7 @@ RUNS = [
     Run("leases"),
     Run("leases", "GRACE_A=3 GRACE_B=2"),
     Run("leases", "QUIET=2 GRACE_A=2"),
+    Run("leases", "LEAD=1"),
     Run("leases", "LOST_CLOCKS GRACE_A=2 GRACE_B=2"),
     Run("leases", "DEATHS GRACE_A=2 GRACE_B=2"),
     *(Run("leases", guard, False) for guard in (
@@ -101,6 +102,7 @@ VARIANTS = [
 ]
 LONG_RUNS = [
     Run("leases", "DEATHS"),
+    Run("leases", "DEATHS LEAD=1"),
     Run("leases", "DEATHS LOST_CLOCKS"),
     Run("leases", "DEATHS GRACE_A=4 GRACE_B=3"),
     Run("standby", "VERSIONS=4 RENEWALS=2"),

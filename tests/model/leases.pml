@@ -212,11 +212,16 @@ inline hear_answer(n) {
 #define COUNTS(b, a) (IN_FORCE(a) || !took_from[OF(a, b)])
 #endif
 
-/* b promises a that it will not take over from it, and a hears that */
-#define PROMISE(b, a) \
+/* b promises a that it will not take over from it for `term`, and a hears that */
+#define PROMISE_FOR(term, b, a) \
   :: d_step { member[a] && !lapsed[a] && CONCERNED(a) && member[b] && MAY_PROMISE(b, a) && COUNTS(b, a) && \
-       promised_by[OF(a, b)] < LEASE -> \
-       SAY("node %d hears a promise\n", a); RAISE(promised_to[OF(b, a)], LEASE); promised_by[OF(a, b)] = LEASE; check() }
+       promised_by[OF(a, b)] < term -> \
+       SAY("node %d hears a promise\n", a); RAISE(promised_to[OF(b, a)], term); promised_by[OF(a, b)] = term; check() }
+#ifdef LEAD  /* any promise may be longer by this time, as in a large cluster */
+#define PROMISE(b, a) PROMISE_FOR(LEASE, b, a) PROMISE_FOR((LEASE + LEAD), b, a)
+#else
+#define PROMISE(b, a) PROMISE_FOR(LEASE, b, a)
+#endif
 
 init {
   d_step {

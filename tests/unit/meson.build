@@ -18,7 +18,8 @@ unit_modules = {
       [datapath_dep]],
     'client': [
       ['client_advance', 'client_audit', 'client_backlog', 'client_parking',
-       'client_cluster', 'client_copies', 'client_deferring', 'client_errors', 'client_flights',
+       'client_cluster', 'client_copies', 'client_deferring', 'client_errors', 'client_first_map',
+       'client_flights',
        'client_grace', 'client_lost_answers', 'client_moving_conversions', 'client_moving_locks',
        'client_opening', 'client_outbox',
        'client_pacing', 'client_parts', 'client_passes', 'client_renewal', 'client_routes', 'client_sending',
@@ -48,7 +49,7 @@ unit_modules = {
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
        'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_two_stores', 'cluster_values',
        'cluster_succession', 'local_store', 'move_pace', 'single_node',
-       'cluster_vouching', 'kept_deadlines', 'kept_formats', 'steady_time', 'token_floor'],
+       'cluster_vouching', 'cluster_watchers', 'kept_deadlines', 'kept_formats', 'steady_time', 'token_floor'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'gossip_socket', 'key_file', 'network', 'numa', 'polling', 'port'],

@@ -1,19 +1,22 @@
 #!/usr/bin/env python3
 """What idle nodes cost. `alone`: the processor time of one node. `cluster`: what three nodes cost an etcd with its
-defaults, and the processor while etcd answers, hangs or is gone.
+defaults, and the processor while etcd answers, hangs or is gone. `traffic`: the datagrams between 3 to 15 nodes, and the
+time from a node's death to the grant of one of its locks.
 
-usage: [MINUTES=60] idle_cluster.py DRIFTLOCKD DRIFTLOCK [alone] [cluster]
+usage: [MINUTES=60] [NODES=3,5,9,15] idle_cluster.py DRIFTLOCKD DRIFTLOCK [alone] [cluster] [traffic]
 """
 
 import importlib
 import os
 import pathlib
 import signal
+import statistics
 import sys
 import time
 from typing import Any
 
 SECONDS = 60 * float(os.environ.get("MINUTES", "60"))
+GRACE_S = 6  # a node that has joined takes nothing over for cluster.grace_ms
 YEAR_S = 365 * 86400
 REVISIONS_KEPT = (2 << 30) // 4096
 
@@ -48,6 +51,47 @@ def case_cluster(service: Any) -> None:
     for what, number in (("hangs", signal.SIGSTOP), ("is gone", signal.SIGKILL)):
         service.etcd.send_signal(number)
         print(f"etcd {what}:", percent_of_a_processor(service, 10))
+
+
+def datagrams_sent() -> int:
+    lines = pathlib.Path("/proc/self/net/snmp").read_text().splitlines()
+    names, counts = (line.split() for line in lines if line.startswith("Udp:"))
+    return int(counts[names.index("OutDatagrams")])
+
+
+def failover_ms(service: Any, victim: int) -> float:
+    slot_of = importlib.import_module("driftlock.slots").slot_of
+    own = next(each for each in service.ask(1, "cluster")["ranges"] if each["node"] == victim)
+    name = next(f"job{i}" for i in range(1 << 20) if own["first"] <= slot_of(0, f"job{i}".encode()) <= own["last"])
+    client = service.client()
+    client.lock(name, wait=5).release()
+    began = time.perf_counter()
+    service.nodes[victim].send_signal(signal.SIGKILL)
+    client.lock(name, wait=30).release()
+    took_ms = 1e3 * (time.perf_counter() - began)
+    client.close()
+    service.kill(victim)
+    service.start(victim)
+    service.settled()
+    return took_ms
+
+
+def case_traffic(service: Any) -> None:
+    service.start_etcd()
+    for nodes in map(int, os.environ.get("NODES", "3,5,9,15").split(",")):
+        for number in range(len(service.nodes) + 1, nodes + 1):
+            service.start(number, cluster__ownership_ms=200)
+        service.settled()
+        time.sleep(GRACE_S)
+        before, seconds = datagrams_sent(), min(SECONDS, 20)
+        time.sleep(seconds)
+        rate = (datagrams_sent() - before) / seconds
+        times_ms = []
+        for turn in range(5):
+            times_ms.append(failover_ms(service, 2 + turn % (nodes - 1)))
+            time.sleep(GRACE_S)
+        print(f"{nodes} nodes: {rate:.0f} datagrams a second, {rate / nodes:.0f} from each; failover in "
+              f"{statistics.median(times_ms):.0f} ms, at most {max(times_ms):.0f} ms", flush=True)
 
 
 if __name__ == "__main__":

@@ -18,4 +18,5 @@ member_sources = files(
   'tenure.cpp',
   'token_floor.cpp',
   'told_renewals.cpp',
-  'vouching.cpp')
+  'vouching.cpp',
+  'watchers.cpp')

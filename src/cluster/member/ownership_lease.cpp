@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/cluster/member/watchers.hpp"
+
 namespace driftlock::cluster {
 namespace {
 
@@ -143,6 +145,7 @@ OwnershipLease::Question OwnershipLease::ask(bool wants, const ClockReading& now
   question.lease_end_ns = saturating_add(now.tai.latest, options_.ownership_ns);
   question.horizon_ns = horizon_wanted_ns_;
   question.asked_at_ns = now.tai.earliest;
+  question.lead_ns = promise_lead(peers_, options_);
   asked_.push_back(question);
   if (asked_.size() > kQuestionsKept) asked_.pop_front();
   return question;
@@ -152,10 +155,15 @@ OwnershipLease::Question OwnershipLease::ask(bool wants, const ClockReading& now
 // a newer map, or its swap is still open and it promises nothing.
 void OwnershipLease::promised(PeerState& peer, std::uint64_t sequence, bool knows_its_map,
                               const ClockReading& now) {
-  const auto asked = std::ranges::find(asked_, sequence, &Question::sequence);
-  if (asked == asked_.end() || !(is_in_force(now) || knows_its_map)) return;
-  peer.got_end_ns = std::max(peer.got_end_ns, asked->lease_end_ns);
-  peer.got_horizon_ns = std::max(peer.got_horizon_ns, asked->horizon_ns);
+  const auto round =
+      std::ranges::find(asked_, sequence & ~Question::kWithLead, &Question::sequence);
+  if (round == asked_.end() || !(is_in_force(now) || knows_its_map)) return;
+  const Question asked = sequence == round->sequence ? *round : round->with_lead();
+  if (asked.lease_end_ns > peer.got_end_ns) {
+    peer.got_end_ns = asked.lease_end_ns;
+    peer.got_lead_ns = asked.lease_end_ns - round->lease_end_ns;
+  }
+  peer.got_horizon_ns = std::max(peer.got_horizon_ns, asked.horizon_ns);
 }
 
 bool OwnershipLease::misses_coordinator(const ClockReading& now) const {

@@ -33,6 +33,15 @@ class OwnershipLease {
     Nanoseconds lease_end_ns = kLongAgo;  // kLongAgo: no promise is asked for
     Nanoseconds horizon_ns = kLongAgo;
     Nanoseconds asked_at_ns = kLongAgo;  // `earliest`
+    Nanoseconds lead_ns = 0;             // see watchers.hpp
+
+    // The same question to a peer that is to promise further ahead. A peer repeats the sequence
+    // number, so its top bit tells both nodes which of the two questions is meant.
+    static constexpr std::uint64_t kWithLead = std::uint64_t{1} << 63;
+    [[nodiscard]] Question with_lead() const {
+      return {sequence | kWithLead, saturating_add(lease_end_ns, lead_ns),
+              saturating_add(horizon_ns, lead_ns), asked_at_ns, lead_ns};
+    }
   };
   // A record that the coordinator has written.
   struct Renewal {

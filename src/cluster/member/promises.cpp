@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/base/mark.hpp"
+#include "src/cluster/member/watchers.hpp"
 
 namespace driftlock::cluster {
 
@@ -38,17 +39,32 @@ bool Promises::may_be_vouched_for() const {
   return slots == kSlotCount;
 }
 
+// If anything is amiss, the node asks all peers in every round. It then knows who is alive, and any
+// peer can take over from it soon.
+bool Promises::is_calm(const Question& question, const ClockReading& now) const {
+  return question.lead_ns != 0 && context_.phase == MemberPhase::kMember &&
+         lease_.is_in_force(now) && !lease_.misses_coordinator(now) &&
+         context_.time.spread() == 0 && !misses_a_question(peers_, map_, now);
+}
+
 // A node that asks for no promise still reports its map, epochs and horizon: the coordinator may
 // have forgotten them.
 void Promises::ask_peers(const ClockReading& now) {
   if (now.tai.middle() < context_.due.question_ns) return;
   context_.due.question_ns = now.tai.middle() + options_.renew_ns;
   const bool may_count = lease_.is_in_force(now) || view_.newest_version() == map_.version;
-  const OwnershipLease::Question question =
-      lease_.ask(tenure_.may_serve() && may_count && !is_stuck(now), now);
+  const Question round = lease_.ask(tenure_.may_serve() && may_count && !is_stuck(now), now);
   const bool needs_vouching =
-      question.lease_end_ns != kLongAgo && lease_.misses_coordinator(now) && may_be_vouched_for();
+      round.lease_end_ns != kLongAgo && lease_.misses_coordinator(now) && may_be_vouched_for();
+  const bool asks_few = is_calm(round, now);
+  const auto watchers = asks_few ? watchers_of(self_.id, peers_) : std::array<NodeId, 2>{};
   for (const auto& [id, peer] : peers_) {
+    const bool has_lead = asks_few && !peer.lapsed && std::ranges::count(watchers, id) == 0;
+    const bool has_promised =
+        peer.got_end_ns >= round.lease_end_ns && peer.got_horizon_ns >= round.horizon_ns;
+    if (has_lead && has_promised) continue;
+    DRIFTLOCK_MARK("promise-with-a-lead", has_lead);
+    const Question question = has_lead ? round.with_lead() : round;
     messages_.push_back(
         {.op = context_.phase == MemberPhase::kJoining ? PeerOp::kEnquire : PeerOp::kAsk,
          .from = self_.id,
@@ -142,6 +158,7 @@ void Promises::received(const PeerMessage& message) {
   if (now.state != ClockState::kLost) peer.heard_at_ns = now.tai.latest;
   if (message.op == PeerOp::kAsk) {
     peer.renewed_at_ns = message.renewed_at_ns == 0 ? kNever : message.renewed_at_ns;
+    expect_next_question(peer, message, now);
     return promise(message, now);
   }
   if (message.op == PeerOp::kYield) reporters_.push_back(message.sequence);
@@ -158,6 +175,14 @@ void Promises::received(const PeerMessage& message) {
                    saturating_add(message.vouched.horizon_ns, -message.spread_ns));
   if (tenure_.may_serve()) lease_.raise_horizon();
   tenure_.check_lease(now);
+}
+
+void Promises::expect_next_question(PeerState& peer, const PeerMessage& question,
+                                    const ClockReading& now) const {
+  if (now.state == ClockState::kLost) return;
+  peer.asks_seldom = (question.sequence & Question::kWithLead) != 0;
+  const Nanoseconds lead_ns = peer.asks_seldom ? promise_lead(peers_, options_) : 0;
+  peer.asks_by_ns = std::max(peer.asks_by_ns, now.tai.latest + lead_ns + options_.renew_ns * 5 / 4);
 }
 
 void Promises::promise(const PeerMessage& message, const ClockReading& now) {

@@ -37,9 +37,14 @@ class Promises {
   }
 
  private:
+  using Question = OwnershipLease::Question;
+
+  [[nodiscard]] bool is_calm(const Question& question, const ClockReading& now) const;
   [[nodiscard]] bool is_stuck(const ClockReading& now) const;
   [[nodiscard]] bool may_be_vouched_for() const;
   [[nodiscard]] PeerMessage news_to(NodeId node) const;
+  void expect_next_question(PeerState& peer, const PeerMessage& question,
+                            const ClockReading& now) const;
   void promise(const PeerMessage& message, const ClockReading& now);
 
   MemberContext& context_;

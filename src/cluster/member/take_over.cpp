@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/cluster/member/watchers.hpp"
+
 namespace driftlock::cluster {
 namespace {
 
@@ -88,9 +90,6 @@ Nanoseconds TakeOver::takes_over_at(NodeId node, const ClockReading& now) const 
 
 void TakeOver::consider(const std::vector<NodeId>& owners, const ClockReading& now) {
   if (requests_.pending().waits_for_a_map()) return;
-  const auto rank = std::ranges::count_if(peers_, [&](const auto& each) {
-    return each.first < self_.id && seems_alive(each.second, now);
-  });
   awaited_.clear();
   for (const NodeId id : owners) {
     if (id == self_.id) continue;
@@ -102,6 +101,7 @@ void TakeOver::consider(const std::vector<NodeId>& owners, const ClockReading& n
       if (DoubtVerdict verdict = judge_owner(id, now); !verdict.have_lapsed)
         awaited_ = std::move(verdict.unclear);
     }
+    const auto rank = static_cast<Nanoseconds>(rank_as_taker(self_.id, id, peers_, now));
     const Nanoseconds from_ns = saturating_add(takes_over_at(id, now), rank * options_.stagger_ns);
     if (now.tai.earliest > from_ns) return begin(id, now);
     context_.wake(saturating_add(from_ns, now.tai.half_width() + kMicrosecond));
@@ -112,6 +112,14 @@ void TakeOver::begin(NodeId gone, const ClockReading& now) {
   DRIFTLOCK_ASSERT(gone != self_.id && context_.phase == MemberPhase::kMember);
   DRIFTLOCK_ASSERT_IN_TESTS(now.tai.earliest > stops_at(gone, now));
   std::vector<OwnerEndpoint> survivors = living(peers_, self_, tenure_.may_serve(), now);
+  // A promise with a lead outlasts its node. This node has asked all peers since `gone` fell
+  // silent.
+  std::erase_if(survivors, [&](const OwnerEndpoint& each) {
+    if (each.node == self_.id || !is_large(peers_)) return false;
+    const PeerState& peer = peers_[each.node];
+    return now.estimate_ns >= std::max(peer.record.lease_end_tai_ns,
+                                       saturating_add(peer.heard_at_ns, options_.ownership_ns));
+  });
   if (survivors.empty()) survivors = endpoints_of(self_);
   const PeerState& peer = peers_[gone];
   Unheard given{past_.highest_epoch,

@@ -242,6 +242,7 @@ std::vector<PeerDesk::Errand> HoldHistory::follow_peers(const ClusterReport& rep
     if (copy == copies_.end())
       copy = copies_.emplace(copies_.end(), node.record.id, node.record.start, setup_.holds_max);
     copy->gone_ns = kNever;
+    if (!copy->pace.is_due(node.is_watched, std::chrono::steady_clock::now())) continue;
     errands.push_back(
         {copy->node, node.alive, cluster::Writer().put(copy->start).put(copy->last_change).take()});
   }
@@ -267,6 +268,7 @@ void HoldHistory::take_copy(cluster::NodeId node, const std::string& bytes) {
     if (changes.empty() || copy.node != node || copy.start != changes.front().start) continue;
     copy.book.copy(changes.front());
     copy.last_change = changes.front().last_change;
+    copy.pace.answered(copy.last_change, std::chrono::steady_clock::now());
     for (const HoldRecord& hold : changes.front().holds) own_.inherit(hold);
   }
 }

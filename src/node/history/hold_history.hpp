@@ -15,6 +15,7 @@
 #include "src/node/history/trail_reader.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 #include "src/node/threads/copy_loop.hpp"
+#include "src/node/threads/copy_pace.hpp"
 
 namespace driftlock {
 
@@ -60,6 +61,7 @@ class HoldHistory {
     const std::uint64_t start;
     HoldBook book;
     std::uint64_t last_change = 0;
+    CopyPace pace;
     Nanoseconds gone_ns = kNever;  // that incarnation has granted nothing since
     bool is_whole = false;         // it has ended in order, and nothing is missing at the end
   };

@@ -208,7 +208,8 @@ void ClusterThread::publish() {
     report_.nodes.push_back(
         {later_by(peer.record, jumped_ns), slots_[id], cluster::seems_alive(peer, time),
          peer.lapsed || time.estimate_ns < saturating_add(peer.got_end_ns, kSecond),
-         after_setting(peer.heard_at_ns, jumped_ns), peer.heard && peer.heard_at_ns == kLongAgo});
+         after_setting(peer.heard_at_ns, jumped_ns), peer.heard && peer.heard_at_ns == kLongAgo,
+         !peer.asks_seldom});
   }
 }
 

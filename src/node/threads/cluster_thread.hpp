@@ -34,6 +34,7 @@ struct ClusterReport {
     bool answers = true;               // the peer answers this node's datagrams
     Nanoseconds heard_at_ns = kNever;  // the peer's last datagram, by the clock's `latest`
     bool is_unbound = false;  // the peer was heard, but one of the two lacks the other's record
+    bool is_watched = true;   // by this node; see src/cluster/member/watchers.hpp
   };
   cluster::NodeId self = 0;
   bool serving = false;

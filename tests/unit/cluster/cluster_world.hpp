@@ -167,6 +167,7 @@ class ClusterWorld {
   Nanoseconds store_delay_ns = 3 * kMillisecond;
   double store_fails = 0;  // of answers; the request may have been applied
   double peer_loss = 0;
+  std::uint64_t messages_sent = 0;
   bool store_up = true;
   bool may_be_split = false;  // nothing is checked
   HandOver hand_over = HandOver::kWithLocks;
@@ -308,6 +309,7 @@ class ClusterWorld {
     PeerMessage message;
     while (member.next_message(message)) {
       const auto address = member.promises().address_of(message.to);
+      ++messages_sent;
       if (!address || chance(peer_loss)) continue;
       if (!node.knows_vouching) {
         message.vouches = false;
