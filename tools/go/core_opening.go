@@ -23,6 +23,8 @@ type opening struct {
 
 	unanswered     int // opens since the last cookie
 	opensForCookie int // how many opens the cookie took; 0 without a cookie
+
+	firstNonce uint64 // of the first unanswered open: if that is answered, its repeats do not count
 }
 
 func newOpening(env *environment, key clientKey) *opening {
@@ -44,6 +46,9 @@ func newOpening(env *environment, key clientKey) *opening {
 
 func (o *opening) send(to netip.AddrPort) {
 	nonce := o.env.nonce()
+	if o.unanswered == 0 {
+		o.firstNonce = nonce
+	}
 	o.unanswered++
 	o.sentNs[nonce], o.dueNs = o.env.nowNs, o.env.nowNs+o.env.hurried(openRetryNs)
 	sealed := signer(o.key.secret).seal(frame(o.key.id, nonce, appendLayout(nil, recordBytes, o.record)))
@@ -65,6 +70,9 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 		if o.record.cookie != answer.cookie {
 			o.record.cookie, o.dueNs = answer.cookie, 0
 			o.opensForCookie, o.unanswered = o.unanswered, 0
+			if h.nonce == o.firstNonce {
+				o.opensForCookie = 1
+			}
 		}
 		return nil, nil
 	}

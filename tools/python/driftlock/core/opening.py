@@ -29,7 +29,8 @@ class Opening:
     def __init__(self, context: Context, former: "Opening | None" = None) -> None:
         self._context, self._key = context, context.key()
         self.unanswered: int = former.unanswered if former else 0  # opens since the last cookie
-        self.opens_for_cookie = 0
+        self.opens_for_cookie = 0  # if the first open was answered, its repeats do not count
+        self._first_nonce: int | None = None
         self._nonce, self._cookie = context.identity + context.random(8), bytes(16)
         self._share = KeyShare(context.random(32)) if self._key.encrypt else None
         self._sent_ns: dict[int, int] = {}  # by the datagram's nonce
@@ -48,6 +49,8 @@ class Opening:
         context.datagrams.append((address, wire.datagram(self._key.key, record, session_id=self._key.client_id,
                                                          stamp_source=protocol.STEP_UNIT,
                                                          nonce=nonce, time_ns=context.tai_ns)))
+        if not self.unanswered:
+            self._first_nonce = nonce
         self.unanswered += 1
         self._sent_ns[nonce], self.due_ns = context.now_ns, context.now_ns + settings.hurried(_RETRY_NS)
 
@@ -60,7 +63,7 @@ class Opening:
         if reply.status == Status.COOKIE:
             if reply.cookie != self._cookie:
                 self._cookie, self.due_ns = reply.cookie, self._context.now_ns
-                self.opens_for_cookie, self.unanswered = self.unanswered, 0
+                self.opens_for_cookie, self.unanswered = 1 if nonce == self._first_nonce else self.unanswered, 0
             return None
         if reply.status == Status.DENIED and not self._share:
             return self._retry_encrypted()
