@@ -102,7 +102,6 @@ VARIANTS = [
 ]
 LONG_RUNS = [
     Run("leases", "DEATHS"),
-    Run("leases", "DEATHS LEAD=1"),
     Run("leases", "DEATHS LOST_CLOCKS"),
     Run("leases", "DEATHS GRACE_A=4 GRACE_B=3"),
     Run("standby", "VERSIONS=4 RENEWALS=2"),

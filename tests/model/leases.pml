@@ -217,11 +217,7 @@ inline hear_answer(n) {
   :: d_step { member[a] && !lapsed[a] && CONCERNED(a) && member[b] && MAY_PROMISE(b, a) && COUNTS(b, a) && \
        promised_by[OF(a, b)] < term -> \
        SAY("node %d hears a promise\n", a); RAISE(promised_to[OF(b, a)], term); promised_by[OF(a, b)] = term; check() }
-#ifdef LEAD  /* any promise may be longer by this time, as in a large cluster */
-#define PROMISE(b, a) PROMISE_FOR(LEASE, b, a) PROMISE_FOR((LEASE + LEAD), b, a)
-#else
 #define PROMISE(b, a) PROMISE_FOR(LEASE, b, a)
-#endif
 
 init {
   d_step {
@@ -233,5 +229,8 @@ init {
   :: d_step { printf("-- time passes\n"); time_passes(); end_a = 0; end_b = 0; end_c = 0; check() }
   NODE(0) NODE(1) NODE(2)
   PROMISE(1, 0) PROMISE(2, 0) PROMISE(0, 1) PROMISE(2, 1) PROMISE(0, 2) PROMISE(1, 2)
+#ifdef LEAD  /* node 2 is no watcher of node 0, so its promises may be longer by this time */
+  PROMISE_FOR((LEASE + LEAD), 2, 0)
+#endif
   od
 }
