@@ -433,7 +433,9 @@ class Client {
   client::StartBurst burst_;
   client::CallLoop loop_;
   client::AnswerPolling polling_;
-  Nanoseconds heard_at_ns_ = 0;               // local: the latest datagram
+  std::optional<client::OperationId> finished_through_;  // as the client's thread last saw it
+  Nanoseconds used_at_ns_ = 0;   // local: when that thread last saw an operation of the program
+  Nanoseconds heard_at_ns_ = 0;  // local: the latest datagram
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake
   Nanoseconds receiving_until_ns_ = kNever;   // the receiving caller, which then runs the timers
   std::size_t unsent_ = 0;                    // operations begun or answered since pump()

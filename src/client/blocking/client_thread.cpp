@@ -11,6 +11,8 @@ constexpr Nanoseconds kSleepMax = kSecond;
 // For this time after an answer, the I/O thread wakes more often than a request is repeated. So a
 // caller that starts an operation need not wake it.
 constexpr Nanoseconds kBusyNs = 100 * kMillisecond;
+// If the program has had no operation for this time, answers to renewals do not count for that.
+constexpr Nanoseconds kUnusedNs = kSecond;
 
 }  // namespace
 
@@ -80,7 +82,10 @@ Nanoseconds Client::unwatched_max_ns() const {
 
 void Client::sleep(Held& held) {
   client::LocalTime now = clock_->read();
-  const bool busy = now.local_ns - heard_at_ns_ < kBusyNs;
+  const std::optional<client::OperationId> finished = core_.finished_through();
+  if (std::exchange(finished_through_, finished) != finished || !finished)
+    used_at_ns_ = now.local_ns;
+  const bool busy = now.local_ns - heard_at_ns_ < kBusyNs && now.local_ns - used_at_ns_ < kUnusedNs;
   const Nanoseconds longest = busy ? options_.session.retry_min_ns / 2 : kSleepMax;
   Nanoseconds due_ns = std::min(core_.wake_at(), now.local_ns + longest);
   // The caller of a loop runs the timers, and wakes this thread if it leaves one behind.

@@ -81,6 +81,10 @@ class ClusterCore {
   [[nodiscard]] bool is_open() const { return router_.is_open(); }
   [[nodiscard]] bool is_closed() const { return router_.is_closed(); }
   [[nodiscard]] bool idle() const;  // no request is unanswered
+  // The id of the program's latest operation, or nothing while any of its operations is under way.
+  [[nodiscard]] std::optional<OperationId> finished_through() const {
+    return operations_.idle() ? std::optional(operations_.last_id()) : std::nullopt;
+  }
   // It is idle, holds nothing, and knows of no failure. So no other client depends on its close.
   [[nodiscard]] bool is_at_rest(const LocalTime& now) const;
   [[nodiscard]] std::uint32_t map_version() const { return router_.map().version(); }

@@ -50,6 +50,7 @@ class Operations {
   // Ends the operations that are in no session. The sessions end the others.
   void close(const LocalTime& now);
 
+  [[nodiscard]] OperationId last_id() const { return last_id_; }
   [[nodiscard]] bool idle() const { return routed_.empty() && !limits_.has_ending(); }
   [[nodiscard]] CachedList<Completion>& completions() { return completions_; }
   [[nodiscard]] const CachedList<Completion>& completions() const { return completions_; }

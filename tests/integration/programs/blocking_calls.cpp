@@ -1,6 +1,7 @@
 // The C++ library's blocking calls against the node that the environment names, over each kind of
 // transport. libraries/blocking_calls_test.py runs it on a good network and on a bad one.
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include <cstdlib>
 #include <future>
@@ -302,6 +303,26 @@ TEST(BlockingCall, ThatIsHeldUpWhileItReceivesHoldsUpNoOther) {
   EXPECT_TRUE(client->time().ok());
   transport.go_on = true;
   transport.go_on.notify_one();
+}
+
+long sleeps_of_process() {
+  rusage usage{};
+  getrusage(RUSAGE_SELF, &usage);
+  return usage.ru_nvcsw;
+}
+
+// A thread that expected calls after each answer would sleep twenty times for each renewal.
+TEST(UnusedClient, SleepsFromOneRenewalToTheNext) {
+  ClientOptions options = patient_options();
+  options.session.term_ns = kSecond;
+  const auto client = connect_udp(client_environment()->server, std::move(options)).value();
+  ASSERT_TRUE(client->time().ok());
+  std::this_thread::sleep_for(std::chrono::milliseconds(1500));
+  const long sleeps = sleeps_of_process();
+  const std::uint64_t received = client->counters().received;
+  while (client->counters().received < received + 4)
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
+  EXPECT_LT(sleeps_of_process() - sleeps, 10 * (client->counters().received - received));
 }
 
 // The others leave sending and receiving to it.
