@@ -15,7 +15,8 @@ from services import encrypt_sessions, start_peers, support, turns
 
 NAMES = {"driftlock": "driftlock, encrypted", "redis": "Redis", "memcached": "memcached", "postgresql": "PostgreSQL",
          "etcd": "etcd"}
-COLUMNS = {"acquire": ("acquire 0", " us"), "hand-over among 8 processes": ("pass 8", " us"),
+COLUMNS = {"acquire in a loop": ("acquire 0", " us"), "acquire at 100 a second": ("acquire 10000", " us"),
+           "hand-over among 8 processes": ("pass 8", " us"),
            "pairs of acquire and release a second, 16 processes": ("rate 16", "")}
 LEASE_S = 5  # of etcd, as the others have it
 

@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 """What idle nodes cost. `alone`: the processor time of one node. `cluster`: what three nodes cost an etcd with its
 defaults, and the processor while etcd answers, hangs or is gone. `traffic`: the datagrams between 3 to 15 nodes, and the
-time from a node's death to the grant of one of its locks.
+time from a node's death to the grant of one of its locks. `clients`: what idle clients cost that have once used
+every node of five; DRIFTLOCK_LIBRARY names their C library.
 
-usage: [MINUTES=60] [NODES=3,5,9,15] idle_cluster.py DRIFTLOCKD DRIFTLOCK [alone] [cluster] [traffic]
+usage: [MINUTES=60] [NODES=3,5,9,15] [CLIENTS=2000] idle_cluster.py DRIFTLOCKD DRIFTLOCK
+           [alone] [cluster] [traffic] [clients]
 """
 
 import importlib
 import os
 import pathlib
+import resource
 import signal
 import statistics
 import sys
@@ -17,6 +20,16 @@ from typing import Any
 
 SECONDS = 60 * float(os.environ.get("MINUTES", "60"))
 GRACE_S = 6  # a node that has joined takes nothing over for cluster.grace_ms
+IDLE_S = 70  # a client closes a session that it has not used for a minute
+CLIENTS_IN_A_PROGRAM = 100
+IDLE_PROGRAM = f"""import driftlock, signal, sys
+clients = [driftlock.Client() for _ in range({CLIENTS_IN_A_PROGRAM})]
+for client in clients:
+    for name in sys.argv[1:]:
+        client.lock(name, wait=30).release()
+print("idle")
+signal.pause()"""
+TOP = pathlib.Path(__file__).resolve().parents[2]
 YEAR_S = 365 * 86400
 REVISIONS_KEPT = (2 << 30) // 4096
 
@@ -59,10 +72,20 @@ def datagrams_sent() -> int:
     return int(counts[names.index("OutDatagrams")])
 
 
-def failover_ms(service: Any, victim: int) -> float:
+def datagrams_per_second() -> float:
+    before, seconds = datagrams_sent(), min(SECONDS, 20)
+    time.sleep(seconds)
+    return (datagrams_sent() - before) / seconds
+
+
+def name_at(service: Any, node: int) -> str:
     slot_of = importlib.import_module("driftlock.slots").slot_of
-    own = next(each for each in service.ask(1, "cluster")["ranges"] if each["node"] == victim)
-    name = next(f"job{i}" for i in range(1 << 20) if own["first"] <= slot_of(0, f"job{i}".encode()) <= own["last"])
+    own = next(each for each in service.ask(1, "cluster")["ranges"] if each["node"] == node)
+    return next(f"job{i}" for i in range(1 << 20) if own["first"] <= slot_of(0, f"job{i}".encode()) <= own["last"])
+
+
+def failover_ms(service: Any, victim: int) -> float:
+    name = name_at(service, victim)
     client = service.client()
     client.lock(name, wait=5).release()
     began = time.perf_counter()
@@ -83,9 +106,7 @@ def case_traffic(service: Any) -> None:
             service.start(number, cluster__ownership_ms=200)
         service.settled()
         time.sleep(GRACE_S)
-        before, seconds = datagrams_sent(), min(SECONDS, 20)
-        time.sleep(seconds)
-        rate = (datagrams_sent() - before) / seconds
+        rate = datagrams_per_second()
         times_ms = []
         for turn in range(5):
             times_ms.append(failover_ms(service, 2 + turn % (nodes - 1)))
@@ -94,6 +115,37 @@ def case_traffic(service: Any) -> None:
               f"{statistics.median(times_ms):.0f} ms, at most {max(times_ms):.0f} ms", flush=True)
 
 
+def resident_mb(process: int) -> float:
+    return int(pathlib.Path(f"/proc/{process}/statm").read_text().split()[1]) * resource.getpagesize() / 1e6
+
+
+def case_clients(service: Any) -> None:
+    count, numbers = int(os.environ.get("CLIENTS", "2000")), range(1, 6)
+    service.start_etcd()
+    use_default_limits(service, *numbers)
+    for number in numbers:
+        service.start(number)
+    service.settled()
+    names = [name_at(service, number) for number in numbers]
+    between_nodes = datagrams_per_second()
+    os.environ.update(DRIFTLOCK_SERVER="127.0.0.1:4780", DRIFTLOCK_KEY_FILE=str(service.folder / "client"),
+                      PYTHONPATH=str(TOP / "tools/python"))
+    programs = []
+    for _ in range(count // CLIENTS_IN_A_PROGRAM):
+        # Each has a session of the operating system, so that the scheduler does not starve the nodes.
+        programs.append(service.spawn(["setsid", sys.executable, "-uc", IDLE_PROGRAM, *names]))
+        programs[-1].wait_for("idle", timeout_s=120)
+    time.sleep(IDLE_S)
+    sessions = sum(service.ask(number, "status")["sessions"] for number in numbers)
+    processor_seconds = importlib.import_module("service").processor_seconds
+    before_s, began = sum(map(processor_seconds, programs)), time.monotonic()
+    rate = datagrams_per_second() - between_nodes
+    share = (sum(map(processor_seconds, programs)) - before_s) / (time.monotonic() - began)
+    print(f"{count} idle clients: {sessions} sessions, {rate:.0f} datagrams a second, {share:.0%} of a processor; "
+          f"{sum(resident_mb(each.pid) for each in service.nodes.values()):.0f} MB at the nodes, "
+          f"{sum(resident_mb(each.pid) for each in programs):.0f} MB at the clients")
+
+
 if __name__ == "__main__":
-    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/integration/support"))
+    sys.path.insert(0, str(TOP / "tests/integration/support"))
     importlib.import_module("service").run_cases(globals())
