@@ -84,9 +84,14 @@ Nanoseconds OwnershipLease::promises_late_at(const ClockReading& now) const {
                         patience_ns - options_.ownership_ns - now.tai.half_width());
 }
 
+// A routine renewal follows a promise at once. Later in the round, the node may be cut off from its
+// peers without knowing it, and the renewal would make the standbys' copies of its roster invalid.
 Nanoseconds OwnershipLease::renewal_due(const ClockReading& now) const {
-  return std::min(promises_late_at(now),
-                  saturating_add(written_.asked_at_ns, options_.quiet_ns() + now.tai.half_width()));
+  const Nanoseconds routine_ns =
+      saturating_add(written_.asked_at_ns, options_.quiet_ns() + now.tai.half_width());
+  const Nanoseconds round_ns = std::min(options_.renew_ns * 5 / 4, options_.quiet_ns() / 2);
+  const bool is_last_round = promised_at_ns_ >= saturating_add(routine_ns, -round_ns);
+  return std::min({promises_late_at(now), routine_ns, is_last_round ? promised_at_ns_ : kNever});
 }
 
 // While promises carry the lease the written term stays short, so that a failover is quick.
@@ -160,6 +165,7 @@ void OwnershipLease::promised(PeerState& peer, std::uint64_t sequence, bool know
   if (round == asked_.end() || !(is_in_force(now) || knows_its_map)) return;
   const Question asked = sequence == round->sequence ? *round : round->with_lead();
   if (asked.lease_end_ns > peer.got_end_ns) {
+    if (now.state != ClockState::kLost) promised_at_ns_ = now.tai.middle();
     peer.got_end_ns = asked.lease_end_ns;
     peer.got_lead_ns = asked.lease_end_ns - round->lease_end_ns;
   }

@@ -129,6 +129,7 @@ class OwnershipLease {
   Nanoseconds void_through_ns_ = kLongAgo;  // the last lease end that was written before a step
   Nanoseconds vouched_at_ns_ = kLongAgo;    // by all peers with standing
   Nanoseconds vouched_horizon_ns_ = kLongAgo;
+  Nanoseconds promised_at_ns_ = kLongAgo;  // `middle` when the latest promise arrived
   std::uint16_t majority_ = 0;
   NodeRecord last_asked_;  // the record of the latest renewal
   bool lapsed_ = true;

@@ -109,6 +109,8 @@ TEST(ClusterMember, WithoutACoordinatorAndAPeerOwnersLapseAndComeBack) {
 TEST(ClusterMember, CutOffFromTheCoordinatorANodeIsReplacedAfterTheGrace) {
   ClusterWorld world(3);
   settle(world);
+  const std::uint64_t renewals = world.member(2).counters().renewals;  // the grace begins with one
+  ASSERT_TRUE(world.run(kSecond, [&] { return world.member(2).counters().renewals > renewals; }));
   world.node(2).reaches_store = false;
   world.run(1500 * kMillisecond);
   EXPECT_GT(world.served(2), 0U);

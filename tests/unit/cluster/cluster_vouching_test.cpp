@@ -20,6 +20,24 @@ void lose_node(ClusterWorld& world, std::size_t node) {
   ASSERT_EQ(world.served_by_all(), kSlotCount);
 }
 
+// The node then knows that it was not cut off a moment ago.
+TEST(RoutineRenewal, BeginsJustAfterAPromise) {
+  ClusterWorld world(2);
+  world.run(3 * kSecond);
+  const Member& member = world.member(0);
+  for (int renewal = 0; renewal < 10; ++renewal) {
+    const Nanoseconds written_ns = member.self().lease_end_tai_ns;
+    Nanoseconds promised_ns = member.peers().at(2).got_end_ns;
+    bool was_promised = false;
+    ASSERT_TRUE(world.run(kSecond, [&] {
+      const Nanoseconds latest_ns = member.peers().at(2).got_end_ns;
+      was_promised = std::exchange(promised_ns, latest_ns) != latest_ns;
+      return member.self().lease_end_tai_ns != written_ns;
+    }));
+    EXPECT_TRUE(was_promised) << renewal;
+  }
+}
+
 TEST(WithoutCoordinator, AllServeOnAndFailOverWhenItIsBack) {
   ClusterWorld world(3);
   world.run(3 * kSecond);

@@ -49,7 +49,8 @@ TEST_F(LargeCluster, AWatcherTakesOverAsSoonAsInASmallCluster) {
   kill({kSize});
   EXPECT_TRUE(recovers_within(130 * kMillisecond));
   world_.run(3 * kSecond);
-  EXPECT_LT(messages_in_a_second(), kBetweenAll / 4);
+  const std::uint64_t to_the_dead = (kSize - 1) * 30;
+  EXPECT_LT(messages_in_a_second(), kBetweenAll / 4 + to_the_dead);
 }
 
 TEST_F(LargeCluster, AnotherPeerTakesOverIfTheWatchersDieToo) {
