@@ -54,6 +54,7 @@ bool Adjustment::take_change(AdjustmentChange& change) {
 
 void Adjustment::look(const SkewEvidence& evidence, bool owns, Nanoseconds local_ns) {
   const Reason found = suspicion(evidence);
+  if (found == Reason::kNone) unfound_ns_ = local_ns;
   if (found == Reason::kNone && evidence.alone && local_ns - found_ns_ < options_.silence_ns) {
     latest_ns_ = local_ns;
   }
@@ -71,8 +72,10 @@ void Adjustment::look(const SkewEvidence& evidence, bool owns, Nanoseconds local
   }
   const bool proven = found == Reason::kAlerts ||
                       (found != Reason::kNone && evidence.enough && found != Reason::kClients);
-  // Estimates are noisy, so one improbable estimate needs later statements to confirm it.
-  const Nanoseconds age_ns = found == Reason::kEstimate ? evidence.age_ns : 0;
+  // Estimates are noisy, so an improbable estimate must last until later statements confirm it.
+  const Nanoseconds confirmed_ns =
+      found == Reason::kEstimate ? local_ns - evidence.age_ns - std::max(stage_ns_, unfound_ns_)
+                                 : local_ns - stage_ns_;
   const bool calm = found == Reason::kNone && local_ns - latest_ns_ >= options_.calm_ns;
   switch (stage_) {
     case Stage::kNormal:
@@ -82,7 +85,7 @@ void Adjustment::look(const SkewEvidence& evidence, bool owns, Nanoseconds local
         guard_ns_ = 0;
         go(Stage::kNormal, evidence, local_ns);
         reason_ = Reason::kNone;
-      } else if (proven && local_ns - stage_ns_ - options_.confirm_ns >= age_ns) {
+      } else if (proven && confirmed_ns >= options_.confirm_ns) {
         go(Stage::kWithdrawn, evidence, local_ns);
       }
       return;

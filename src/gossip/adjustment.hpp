@@ -92,10 +92,11 @@ class Adjustment {
   const AdjustmentOptions options_;
   gossip::Stage stage_ = gossip::Stage::kNormal;
   gossip::Reason reason_ = gossip::Reason::kNone;
-  Nanoseconds since_ns_ = 0;   // the first suspicion of this episode
-  Nanoseconds stage_ns_ = 0;   // when this stage began
-  Nanoseconds found_ns_ = 0;   // the latest suspicion
-  Nanoseconds latest_ns_ = 0;  // the latest suspicion, or silence that prolongs it
+  Nanoseconds since_ns_ = 0;    // the first suspicion of this episode
+  Nanoseconds stage_ns_ = 0;    // when this stage began
+  Nanoseconds found_ns_ = 0;    // the latest suspicion
+  Nanoseconds unfound_ns_ = 0;  // the latest check without a suspicion
+  Nanoseconds latest_ns_ = 0;   // the latest suspicion, or silence that prolongs it
   Nanoseconds guard_ns_ = 0;
   std::uint64_t entered_[6] = {};
   std::vector<AdjustmentChange> changes_;

@@ -141,6 +141,16 @@ TEST(Adjustment, OldStatementsConfirmNoImprobableEstimate) {
   EXPECT_EQ(adjustment.stage(), Stage::kWithdrawn);
 }
 
+TEST(Adjustment, TwoImprobableEstimatesDoNotConfirmEachOtherAcrossAProbableOne) {
+  Adjustment adjustment({});
+  adjustment.look(off_by(50'000), true, 0);
+  adjustment.look(off_by(0), true, kSecond);
+  adjustment.look(off_by(50'000), true, 1100 * kMillisecond);
+  EXPECT_EQ(adjustment.stage(), Stage::kSuspect);
+  adjustment.look(off_by(50'000), true, 1600 * kMillisecond);
+  EXPECT_EQ(adjustment.stage(), Stage::kWithdrawn);
+}
+
 TEST(Adjustment, OneAccuserIsNotBelieved) {
   Adjustment adjustment({});
   SkewEvidence evidence = off_by(0);
