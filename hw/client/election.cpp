@@ -44,8 +44,8 @@ Result<LockClaims> claims_of(Client& client, std::string_view key,
 // Turns answers into what a watcher is told.
 class ChangeFilter {
  public:
-  explicit ChangeFilter(Suspensions suspensions)
-      : tells_suspensions_(suspensions == Suspensions::kTold) {}
+  explicit ChangeFilter(SuspensionNews suspensions)
+      : tells_suspensions_(suspensions == SuspensionNews::kTold) {}
 
   [[nodiscard]] std::uint64_t number() const { return number_; }
   // Whether it is news that the holder is unknown.
@@ -128,7 +128,7 @@ std::uint64_t holder_of(const Result<LockClaims>& claims) {
 
 void watch(Client& client, std::string_view key,
            const std::function<bool(const Result<LockClaims>&)>& told, const std::stop_token& stop,
-           Suspensions suspensions) {
+           SuspensionNews suspensions) {
   ChangeFilter filter(suspensions);
   LockClaims claims;
   for (bool goes_on = true; goes_on && client.usable().ok();) {

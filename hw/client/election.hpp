@@ -22,14 +22,14 @@ namespace driftlock {
                           Nanoseconds grace_ns = client::kElectionGraceNs);
 
 // Whether a watcher is also told that the holder is suspended, or has resumed.
-enum class Suspensions : std::uint8_t { kUntold, kTold };
+enum class SuspensionNews : std::uint8_t { kUntold, kTold };
 
 // Calls told(claims) at once and whenever the holder or its value changes, or becomes unknown (an
 // Error), until it returns false or `stop` is requested. It is told every change in order, or that
 // there is a gap.
 void watch(Client& client, std::string_view key,
            const std::function<bool(const Result<LockClaims>&)>& told,
-           const std::stop_token& stop = {}, Suspensions suspensions = Suspensions::kUntold);
+           const std::stop_token& stop = {}, SuspensionNews suspensions = SuspensionNews::kUntold);
 
 // The value that watch() compares to detect a change.
 [[nodiscard]] std::uint64_t holder_of(const Result<LockClaims>& claims);

@@ -282,7 +282,7 @@ int watch_command(const WatchSettings& settings, const Report& report) {
     return kExitOk;
   }
   std::jthread watcher([&](const std::stop_token& stop) {
-    watch(*connection.client, settings.key, show, stop, Suspensions::kTold);
+    watch(*connection.client, settings.key, show, stop, SuspensionNews::kTold);
   });
   while (write_error == 0) {
     const auto signal = signals.wait(kSecond);
