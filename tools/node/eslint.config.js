@@ -4,6 +4,6 @@ const globals = require("globals");
 
 module.exports = [
   js.configs.recommended,
-  { languageOptions: { ecmaVersion: 2022, globals: globals.nodeBuiltin }, rules: { eqeqeq: "error", "prefer-const": "error", "no-var": "error" } },
+  { languageOptions: { globals: globals.nodeBuiltin }, rules: { eqeqeq: "error", "prefer-const": "error", "no-var": "error" } },
   { files: ["**/*.js"], languageOptions: { sourceType: "commonjs", globals: globals.node }, rules: { strict: "error" } },
 ];

@@ -20,4 +20,5 @@ function hasCode(error, ...codes) {
   return error instanceof LockError && codes.includes(error.code);
 }
 
-module.exports = { LockError, hasCode };
+exports.LockError = LockError;
+exports.hasCode = hasCode;

@@ -8,9 +8,6 @@ const { LockError, hasCode } = require("./errors.js");
 // A revocation or a failover can end a hold before its lease.
 const CHECK_EVERY_MS = 100;
 const RESUME_POLL_MS = 2;
-// Before Node.js 18.18, compilers use this symbol for `await using`.
-/** @type {typeof Symbol.asyncDispose} */
-const asyncDispose = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
 
 /** @typedef {import("../index.js").Lock} PublicLock */
 
@@ -149,7 +146,7 @@ class Lock {
     return this.#released;
   }
 
-  [asyncDispose]() {
+  [Symbol.asyncDispose]() {
     return this.release();
   }
 
@@ -280,4 +277,4 @@ class Lock {
   }
 }
 
-module.exports = { Lock, asyncDispose };
+exports.Lock = Lock;

@@ -4,7 +4,7 @@ const check = require("./arguments.js");
 const { addon, ask, askInThread, listen } = require("./calls.js");
 const { lead } = require("./election.js");
 const { LockError, hasCode } = require("./errors.js");
-const { Lock, asyncDispose } = require("./lock.js");
+const { Lock } = require("./lock.js");
 const { startHeapReports } = require("./reports.js");
 const { watch } = require("./watch.js");
 const { isAwaitedByWork, workUnderDriftlock } = require("./work.js");
@@ -138,7 +138,7 @@ class LockManager {
     if (this.#callbacks === 0 || !(await isAwaitedByWork())) await this.#closed;
   }
 
-  [asyncDispose]() {
+  [Symbol.asyncDispose]() {
     return this.close();
   }
 

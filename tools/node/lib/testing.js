@@ -17,7 +17,7 @@ async function privateNode(test, ...options) {
   const ended = once(child, "exit");
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   const [server, keyFile] = [(await lines.next()).value, (await lines.next()).value];
-  if (!keyFile) throw new Error("the private node does not start; the standard error has the cause");
+  if (!server || !keyFile) throw new Error("the private node does not start; the standard error has the cause");
   const locks = new LockManager({ server, keyFile });
   test.after(async () => {
     await locks.close();
