@@ -26,9 +26,8 @@ Status read_number(const char* name, T& number) {
   if (text.empty()) return done();
   text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
   text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, number);
-  if (read.ec == std::errc() && read.ptr == end) return done();
+  const auto read = std::from_chars(text.begin(), text.end(), number);
+  if (read.ec == std::errc() && read.ptr == text.end()) return done();
   return Error{std::string(name) + ": \"" + std::string(text) +
                "\" is not a whole number in range"};
 }

@@ -5,8 +5,9 @@
 #include <dirent.h>
 #include <sys/socket.h>
 
-#include <cstdlib>
 #include <vector>
+
+#include "src/base/leading_number.hpp"
 
 namespace driftlock {
 
@@ -16,8 +17,8 @@ template <typename Predicate>
   DIR* const listed = opendir("/proc/self/fd");
   if (listed == nullptr) return found;
   while (const dirent* entry = readdir(listed)) {
-    const int descriptor = std::atoi(entry->d_name);
-    if (entry->d_name[0] != '.' && wanted(descriptor)) found.push_back(descriptor);
+    const auto descriptor = leading_number<int>(entry->d_name);
+    if (descriptor && wanted(*descriptor)) found.push_back(*descriptor);
   }
   closedir(listed);
   return found;

@@ -17,7 +17,8 @@ constexpr std::uint32_t kReportsPerSearch = 16;
 void Witness::report(const HostSigns& host, const Usage& usage, const PathOf& path_of,
                      Nanoseconds now_ns, const Send& send) {
   if (has_died()) return;
-  const bool searches = ++reports_ <= kFirstReports || reports_ % kReportsPerSearch == 0;
+  ++reports_;
+  const bool searches = reports_ <= kFirstReports || reports_ % kReportsPerSearch == 0;
   wire::WitnessRecord record{.time_ms = static_cast<std::uint32_t>(now_ns / kMillisecond) | 1U};
   wire::store(record.host.data(), host);
   for (std::size_t i = 0; i < nodes_.size(); ++i) {

@@ -68,7 +68,9 @@ class CacheAllocator {
     static_assert(alignof(T) <= __STDCPP_DEFAULT_NEW_ALIGNMENT__);
     return static_cast<T*>(cache_->allocate(bytes_of(count)));
   }
-  void deallocate(T* block, std::size_t count) { cache_->deallocate(block, bytes_of(count)); }
+  void deallocate(T* block, std::size_t count) {
+    cache_->deallocate(static_cast<void*>(block), bytes_of(count));
+  }
 
   [[nodiscard]] BlockCache& cache() const { return *cache_; }
   friend bool operator==(const CacheAllocator&, const CacheAllocator&) = default;

@@ -54,6 +54,7 @@ void PeerBaselines::begin_step() {
   if (entries_.size() < kCohortsMax) return;
   // The older half gives way.
   std::vector<std::uint64_t> steps;
+  steps.reserve(entries_.size());
   for (const auto& [cohort, entries] : entries_) steps.push_back(entries.step);
   std::ranges::sort(steps);
   std::erase_if(entries_, [median = steps[steps.size() / 2]](const auto& each) {

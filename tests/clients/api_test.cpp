@@ -302,7 +302,7 @@ TEST_F(Api, ACallbackCannotBlockAndMayOwnItsConnection) {
                        called->set_value(outcome);
                      });
   service = {};
-  held.unlock();
+  EXPECT_FALSE(held.unlock());
   EXPECT_EQ(called->get_future().get(), errc::invalid);
   EXPECT_TRUE(other.lock("callback").held());
 }

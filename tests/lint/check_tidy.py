@@ -9,6 +9,7 @@ since it passed: what passed is remembered in BUILD. Python 3, standard library 
 """
 import concurrent.futures
 import fcntl
+import functools
 import hashlib
 import json
 import os
@@ -60,10 +61,17 @@ def commands_of(build, top, folders):
     return chosen
 
 
+@functools.cache
+def gcc_library():
+    """The option that makes clang read the C++ library of the GCC on the PATH."""
+    libgcc = subprocess.check_output(["c++", "-print-libgcc-file-name"], text=True).strip()
+    return f"--gcc-install-dir={os.path.dirname(libgcc)}"
+
+
 def flags_of(command):
     """The compiler's arguments, without those that name the file or its target, or that tune GCC."""
     words = [word for word in shlex.split(command.partition(" -MD ")[0]) if not word.startswith("--param=")]
-    return [*words[next(i for i, word in enumerate(words) if word.startswith("-")):], XXHASH_ASSERTS]
+    return [*words[next(i for i, word in enumerate(words) if word.startswith("-")):], XXHASH_ASSERTS, gcc_library()]
 
 
 def groups_of(paths, key):
@@ -117,9 +125,9 @@ def main():
     new = sys.argv[3:] in (["--new"], ["--new-deep"])
     more = QUICK if sys.argv[3:] == ["--new"] else []
     folders = list_new(top, ".cpp") if new else sys.argv[3:] or PURE
-    tidy = shutil.which("clang-tidy")
+    tidy = shutil.which("clang-tidy-22")
     if tidy is None:
-        print("skipped: clang-tidy is not installed (apt-get install clang-tidy)")
+        print("skipped: clang-tidy-22 is not installed (sudo ./tools/install)")
         return SKIPPED
     chosen = commands_of(build, top, folders)
     memory = build / ("tidy-passed.json" if more else "tidy-passed-deep.json")

@@ -5,6 +5,6 @@
 int main() {
   driftlock::mutex turn(driftlock::connect(), "turn");
   const std::scoped_lock held(turn);
-  std::cout << "token " << turn.token() << std::endl;
+  std::cout << "token " << turn.token() << '\n' << std::flush;
   std::cin.get();
 }

@@ -271,7 +271,8 @@ void Router::search(const std::vector<Endpoint>& servers, const LocalTime& now) 
   if (map_.version() == 0 && links_.size() == 1) {
     Link& only = *links_.front();
     auto next = std::ranges::find(servers, only.endpoint);
-    if (next == servers.end() || ++next == servers.end()) next = servers.begin();
+    if (next != servers.end()) ++next;
+    if (next == servers.end()) next = servers.begin();
     if (std::exchange(only.endpoint, *next) != *next) only.touch().hurry(now);
     return;
   }

@@ -58,8 +58,10 @@ class Routes {
   [[nodiscard]] Route end() { return all_.end(); }
   [[nodiscard]] Route find(OperationId id) {
     // Only a cancel looks for a route, so the index is brought up to date here.
-    for (auto each = end(); each != begin() && (--each)->id > last_indexed_;)
+    for (auto each = end(); each != begin();) {
+      if ((--each)->id <= last_indexed_) break;
       by_id_.set(each->id, each);
+    }
     if (!empty()) last_indexed_ = all_.back().id;
     const Route* found = by_id_.find(id);
     return found == nullptr ? end() : *found;

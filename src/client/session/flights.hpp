@@ -81,6 +81,7 @@ class Flights {
   [[nodiscard]] std::uint32_t next_keep_number() { return keep_number_ == 0 ? 0 : keep_number_++; }
   [[nodiscard]] std::vector<std::uint32_t> sequences() const {
     std::vector<std::uint32_t> last;
+    last.reserve(slots_.size());
     for (const Slot& slot : slots_) last.push_back(slot.sequence);
     return last;
   }

@@ -9,6 +9,7 @@ namespace {
 
 std::vector<OwnerEndpoint> endpoints_of(const NodeRecord& record) {
   std::vector<OwnerEndpoint> endpoints;
+  endpoints.reserve(record.shards);
   for (std::uint16_t shard = 0; shard < record.shards; ++shard) {
     endpoints.push_back({record.id, shard});
   }

@@ -18,7 +18,7 @@ std::string unescaped(std::string_view field) {
   std::string text(take_until(field, '\\'));
   while (field.size() >= 3) {
     unsigned code = 0;
-    std::from_chars(field.data(), field.data() + 3, code, 8);
+    std::from_chars(field.begin(), field.begin() + 3, code, 8);
     field.remove_prefix(3);
     text += static_cast<char>(code);
     text += take_until(field, '\\');

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 
 #include "hw/os/interface.hpp"
 #include "hw/os/numa.hpp"
 #include "hw/os/socket_address.hpp"
+#include "src/base/leading_number.hpp"
 
 namespace driftlock {
 namespace {
@@ -89,11 +89,12 @@ bool PortDevice::is_bifurcated() const {
 }
 
 std::uint32_t PortDevice::first_queue() const {
-  return static_cast<std::uint32_t>(std::max(std::atoi(argument("start_queue").c_str()), 0));
+  return leading_number<std::uint32_t>(argument("start_queue")).value_or(0);
 }
 
 std::uint32_t PortDevice::queue_count() const {
-  if (const int count = std::atoi(argument("queue_count").c_str()); count > 0) return count;
+  const std::uint32_t count = leading_number<std::uint32_t>(argument("queue_count")).value_or(0);
+  if (count > 0) return count;
   // An operator who names a queue or an XDP program has arranged the steering.
   const bool decided = !argument("start_queue").empty() || !argument("xdp_prog").empty();
   return decided ? static_cast<std::uint32_t>(options_.lcores)

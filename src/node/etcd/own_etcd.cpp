@@ -9,6 +9,7 @@
 
 #include "hw/client/key_file.hpp"
 #include "hw/tls/certificates.hpp"
+#include "src/base/leading_number.hpp"
 
 namespace driftlock {
 namespace {
@@ -23,7 +24,8 @@ std::string read_pem(const std::string& path) {
 std::string client_url_of(const std::string& founder) {
   const std::size_t url = founder.find('=') + 1;
   const std::size_t port = std::max(url, founder.rfind(':') + 1);
-  return founder.substr(url, port - url) + std::to_string(std::atoi(founder.c_str() + port) - 1);
+  const int peer_port = leading_number<int>(founder.substr(port)).value_or(0);
+  return founder.substr(url, port - url) + std::to_string(peer_port - 1);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <driftlock.hpp>
 #include <iostream>
 #include <sstream>
+#include <tuple>
 
 namespace {
 
@@ -32,7 +33,8 @@ void lead(const Command& command) {
     std::this_thread::sleep_for(command.time(0));
     command.say("end");
   };
-  command.service.lead(command.text, {.hold_max = command.time(2), .grace = command.time(1)}, work);
+  std::ignore = command.service.lead(command.text,
+                                     {.hold_max = command.time(2), .grace = command.time(1)}, work);
   command.say("over");
 }
 

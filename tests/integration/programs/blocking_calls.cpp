@@ -254,7 +254,7 @@ TEST_P(BlockingCalls, CallbacksRunOnOneThreadWhoeverReceives) {
   };
   const std::thread::id own = called_on();
   Lock lock = take("called");
-  const auto waiting = wait_for("called");
+  [[maybe_unused]] const auto waiting = wait_for("called");
   EXPECT_EQ(called_on(), own);
   EXPECT_NE(own, std::this_thread::get_id());
   client_->unlock_nowait(lock);

@@ -118,7 +118,7 @@ class ModelMachine final : public TimeHost {
   [[nodiscard]] std::unique_ptr<ChronyLink> chronyd(const ChronyAddress& /*address*/) override {
     return std::make_unique<ToChronyd>(*this);
   }
-  [[nodiscard]] Status reach_ntpd(const NtpdOptions& /*options*/) override {
+  [[nodiscard]] driftlock::Status reach_ntpd(const NtpdOptions& /*options*/) override {
     return Error{"no ntpd"};
   }
 
@@ -149,8 +149,8 @@ class ModelMachine final : public TimeHost {
     [[nodiscard]] Result<Ptp4lState> ask(Nanoseconds /*timeout_ns*/) override {
       return model ? model->answer() : Error{"no ptp4l"};
     }
-    [[nodiscard]] Status ask_which_clock(Ptp4lState& /*state*/,
-                                         Nanoseconds /*timeout_ns*/) override {
+    [[nodiscard]] driftlock::Status ask_which_clock(Ptp4lState& /*state*/,
+                                                    Nanoseconds /*timeout_ns*/) override {
       return done();
     }
     std::optional<Ptp4lModel>& model;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <mutex>
 #include <set>
+#include <tuple>
 
 #include "values.hpp"
 
@@ -57,7 +58,7 @@ class EventLoop {
     auto answer = std::make_unique<Answer>(Answer{call, outcome, std::move(result), cause});
     const std::lock_guard held(mutex_);
     if (has_ended_ || napi_call_threadsafe_function(deliver_, answer.get(), 0) != 0) return false;
-    static_cast<void>(answer.release());  // call_back() owns it
+    std::ignore = answer.release();  // call_back() owns it
     return true;
   }
 
