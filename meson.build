@@ -5,8 +5,6 @@ project('driftlock', ['c', 'cpp'],
   meson_version: '>=0.63.0',
   subproject_dir: 'tools/dependencies/wraps',
   default_options: [
-    'cpp_std=c++20',
-    'c_std=c11',
     'warning_level=3',
     'buildtype=debugoptimized',
     'b_ndebug=false',
@@ -15,6 +13,13 @@ project('driftlock', ['c', 'cpp'],
   ])
 
 cpp = meson.get_compiler('cpp')
+if cpp.version().version_compare(cpp.get_id() == 'gcc' ? '<16' : '<20')
+  error('driftlock needs GCC 16 or Clang 20, and this is @0@ @1@: see "Compilers" in docs/building.md'.format(
+    cpp.get_id(), cpp.version()))
+endif
+# Not by cpp_std and c_std: Debian 12's Meson does not know these names.
+add_project_arguments('-std=c++23', language: 'cpp')
+add_project_arguments('-std=c23', language: 'c')
 add_project_arguments(
   cpp.get_supported_arguments([
     '-fno-semantic-interposition',  # lets position-independent code inline its own functions
@@ -37,7 +42,7 @@ endif
 if get_option('fuzz')
   # Coverage for libFuzzer in every object; its main is linked to the targets alone.
   if cpp.get_id() != 'clang' or get_option('b_sanitize') == 'none'
-    error('-Dfuzz=true wants CC=clang CXX=clang++ and -Db_sanitize=address,undefined')
+    error('-Dfuzz=true wants CC=clang-22 CXX=clang++-22 and -Db_sanitize=address,undefined')
   endif
   add_project_arguments('-fsanitize=fuzzer-no-link', language: ['c', 'cpp'])
 endif

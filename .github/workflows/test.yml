@@ -46,6 +46,9 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # suite upgrade builds earlier commits
+      - uses: mamba-org/setup-micromamba@v2 # tools/install gets GCC 16 and Node.js 26 with it
+        with:
+          init-shell: none
       - uses: actions/cache@v4
         with:
           path: /var/cache/ccache

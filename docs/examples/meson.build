@@ -7,7 +7,7 @@ short_examples = []
 foreach name : ['job', 'leader', 'workers', 'deadline']
   short_examples += [
     executable(name + '_c', 'short' / name + '.c', dependencies: [libdriftlock_dep],
-      override_options: ['c_std=gnu11']),  # as a compiler is by itself
+      c_args: '-std=gnu11'),  # users' programs may be older than the library
     executable(name + '_cpp', 'short' / name + '.cpp',
       override_options: wiring, dependencies: libdriftlock_dep),
   ]

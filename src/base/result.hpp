@@ -2,9 +2,9 @@
 // message tells a person what to do. Not for programmers' errors: those assert.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "src/base/assert.hpp"
 
@@ -18,27 +18,27 @@ template <typename T>
 class [[nodiscard]] Result {
  public:
   // Implicit, so that a function may simply return a value or an Error.
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
+  Result(T value) : state_(std::in_place, std::move(value)) {}
+  Result(Error error) : state_(std::unexpect, std::move(error)) {}
 
-  [[nodiscard]] bool ok() const { return state_.index() == 0; }
+  [[nodiscard]] bool ok() const { return state_.has_value(); }
   explicit operator bool() const { return ok(); }
 
   [[nodiscard]] T& value() & {
     DRIFTLOCK_ASSERT(ok());
-    return std::get<0>(state_);
+    return *state_;
   }
   [[nodiscard]] const T& value() const& {
     DRIFTLOCK_ASSERT(ok());
-    return std::get<0>(state_);
+    return *state_;
   }
   [[nodiscard]] T&& value() && {
     DRIFTLOCK_ASSERT(ok());
-    return std::get<0>(std::move(state_));
+    return *std::move(state_);
   }
   [[nodiscard]] const Error& error() const {
     DRIFTLOCK_ASSERT(!ok());
-    return std::get<1>(state_);
+    return state_.error();
   }
 
   T& operator*() & { return value(); }
@@ -46,7 +46,7 @@ class [[nodiscard]] Result {
   const T* operator->() const { return &value(); }
 
  private:
-  std::variant<T, Error> state_;
+  std::expected<T, Error> state_;
 };
 
 // The result of an operation that can fail but has no value.

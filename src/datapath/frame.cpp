@@ -135,11 +135,11 @@ std::uint8_t* HeaderWriter::write(std::uint8_t* payload, std::uint16_t length, c
   std::memcpy(payload - kIpv4HeadersBytesMax, template_.data(), kIpv4HeadersBytesMax);
   std::memcpy(begin, peer.mac.data(), 6);
   // Everything below is in network order, as it is stored and summed.
-  const std::uint32_t destination = __builtin_bswap32(peer.ipv4);
-  const std::uint16_t port = __builtin_bswap16(peer.udp_port);
-  const std::uint16_t udp_bytes = __builtin_bswap16(static_cast<std::uint16_t>(length + kUdpBytes));
+  const std::uint32_t destination = std::byteswap(peer.ipv4);
+  const std::uint16_t port = std::byteswap(peer.udp_port);
+  const std::uint16_t udp_bytes = std::byteswap(static_cast<std::uint16_t>(length + kUdpBytes));
   const std::uint16_t ipv4_bytes =
-      __builtin_bswap16(static_cast<std::uint16_t>(length + kUdpBytes + kIpv4Bytes));
+      std::byteswap(static_cast<std::uint16_t>(length + kUdpBytes + kIpv4Bytes));
   ipv4[1] = traffic_class;
   wire::store(ipv4 + 2, ipv4_bytes);
   wire::store(ipv4 + 16, destination);

@@ -25,16 +25,16 @@ inline constexpr std::size_t kArpBytes = 28;
 inline constexpr std::size_t kIcmpBytes = 8;
 
 inline std::uint16_t big16(const std::uint8_t* from) {
-  return __builtin_bswap16(wire::load<std::uint16_t>(from));
+  return std::byteswap(wire::load<std::uint16_t>(from));
 }
 inline std::uint32_t big32(const std::uint8_t* from) {
-  return __builtin_bswap32(wire::load<std::uint32_t>(from));
+  return std::byteswap(wire::load<std::uint32_t>(from));
 }
 inline void put_big16(std::uint8_t* to, std::uint16_t value) {
-  wire::store(to, __builtin_bswap16(value));
+  wire::store(to, std::byteswap(value));
 }
 inline void put_big32(std::uint8_t* to, std::uint32_t value) {
-  wire::store(to, __builtin_bswap32(value));
+  wire::store(to, std::byteswap(value));
 }
 
 // 2^16 = 1 modulo 2^16 - 1, so that the width of the words that are added does not matter to
@@ -169,7 +169,7 @@ inline Refusal parse_ipv6(const Interface& self, std::span<const std::uint8_t> f
 // The unfolded sum of the pseudo header (RFC 8200, 8.1).
 inline std::uint64_t ipv6_pseudo_sum(const std::uint8_t* header, std::uint8_t protocol,
                                      std::size_t payload_bytes) {
-  const std::uint16_t length = __builtin_bswap16(static_cast<std::uint16_t>(payload_bytes));
+  const std::uint16_t length = std::byteswap(static_cast<std::uint16_t>(payload_bytes));
   return sum_of(header + 8, 2 * sizeof(Ipv6Address), (std::uint64_t{protocol} << 8) + length);
 }
 

@@ -2,11 +2,6 @@
 
 #if defined(__x86_64__)
 
-// gcc 12 takes the undefined upper parts of its own intrinsics for uninitialized variables.
-#if !defined(__clang__)
-#pragma GCC diagnostic ignored "-Wuninitialized"
-#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
-#endif
 #include "src/wire/mac_lanes.hpp"
 
 namespace driftlock {

@@ -1,6 +1,7 @@
 #include "src/wire/witness.hpp"
 
 #include <algorithm>
+#include <bit>
 
 #include "src/wire/generated/layout_checks.hpp"
 
@@ -13,7 +14,7 @@ using wire::WillNode;
 constexpr std::size_t kMappedAt = 12;
 
 Endpoint endpoint_in(const WillNode& node) {
-  const auto ipv4 = __builtin_bswap32(wire::load<std::uint32_t>(&node.address[kMappedAt]));
+  const auto ipv4 = std::byteswap(wire::load<std::uint32_t>(&node.address[kMappedAt]));
   const Endpoint mapped{ipv4, node.udp_port};
   return as_ipv6(mapped) == node.address ? mapped : Endpoint{0, node.udp_port, {}, node.address};
 }
@@ -24,7 +25,7 @@ Ipv6Address as_ipv6(const Endpoint& endpoint) {
   if (endpoint.is_ipv6()) return endpoint.ipv6;
   Ipv6Address mapped{};
   mapped[kMappedAt - 2] = mapped[kMappedAt - 1] = 0xFF;
-  wire::store(&mapped[kMappedAt], __builtin_bswap32(endpoint.ipv4));
+  wire::store(&mapped[kMappedAt], std::byteswap(endpoint.ipv4));
   return mapped;
 }
 

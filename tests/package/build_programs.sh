@@ -3,6 +3,8 @@
 # usage: build_programs.sh package|git REPOSITORY FOLDER
 set -euo pipefail
 repository=$2
+# shellcheck disable=SC1091
+. "$repository/tools/dependencies/toolchain.sh"
 mkdir -p "$3/bin"
 cd "$3"
 cp "$repository"/docs/examples/turn/* .
@@ -18,8 +20,9 @@ from_packages() {
   local flags
   read -ra flags < <(pkg-config --cflags --libs driftlock)
   cc -Wall -Werror turn.c "${flags[@]}" -o bin/c
-  c++ -std=c++20 -fno-exceptions -Wall -Wextra -Werror -fsyntax-only turn.cpp
-  printf '%s\n' 'cmake_minimum_required(VERSION 3.20)' 'project(turn CXX)' \
+  # A program for an earlier release may be C++20, and built by Debian's compiler.
+  /usr/bin/c++ -std=c++20 -fno-exceptions -Wall -Wextra -Werror -fsyntax-only turn.cpp
+  printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(turn CXX)' \
     'find_package(driftlock 0.2 REQUIRED)' 'add_executable(cpp turn.cpp)' \
     'target_link_libraries(cpp driftlock::driftlock)' >CMakeLists.txt
   cmake -G Ninja -B bin

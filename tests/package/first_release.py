@@ -22,7 +22,8 @@ def first_packages(top: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
         run("sh", "-ec", 'git -C "$0" archive "$1" | tar -x -C "$2"', top, FIRST_RELEASE, folder)
         # Its tools/package asks for targets that Meson 1.0 does not have. Unoptimized is soon built.
         if not (folder / "build/build.ninja").exists():
-            run("meson", "setup", "--buildtype=plain", "-Dwerror=false", folder / "build", folder)
+            run("env", "CC=/usr/bin/gcc", "CXX=/usr/bin/g++",
+                "meson", "setup", "--buildtype=plain", "-Dwerror=false", folder / "build", folder)
         run("ninja", "-C", folder / "build", *FIRST_TARGETS)
         run(folder / "tools/package", "--build", folder / "build", "--output", folder / "packages")
     return folder / "packages"

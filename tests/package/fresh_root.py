@@ -14,7 +14,8 @@ import time
 SKIP = 77
 SUITE = platform.freedesktop_os_release()["VERSION_CODENAME"]
 # Lists and logs of apt and dpkg name every package that ever was.
-LOGS = ("/var/log/", "/var/cache/", "/var/lib/dpkg/", "/var/lib/apt/", "/proc/", "/sys/", "/packages/")
+LOGS = ("/var/log/", "/var/cache/", "/var/lib/dpkg/", "/var/lib/apt/", "/proc/", "/sys/", "/packages/",
+        "/usr/local/lib/driftlock-toolchain")
 
 
 def skip(reason):
@@ -52,6 +53,21 @@ def debootstrap(path, suite):
                           capture_output=True, text=True, check=False)
     if made.returncode != 0:
         skip("debootstrap could not make a root: " + (made.stdout + made.stderr)[-300:])
+
+
+def lend_micromamba(path):
+    """Lets tools/install get GCC 16 in a root. The site may have its own mirror, signed by its own authority."""
+    micromamba = shutil.which("micromamba")
+    if micromamba is None:
+        skip("micromamba is not installed, and a fresh Debian root has no GCC 16")
+    shutil.copy(micromamba, path / "usr/bin")
+    for name in ("etc/hosts", "etc/ssl/certs/ca-certificates.crt"):
+        (path / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(f"/{name}", path / name)
+    # The package ca-certificates makes the bundle anew from these.
+    authorities = "usr/local/share/ca-certificates"
+    if os.path.isdir(f"/{authorities}"):
+        shutil.copytree(f"/{authorities}", path / authorities, dirs_exist_ok=True)
 
 
 def copy_checkout(top, to):

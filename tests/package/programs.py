@@ -2,12 +2,12 @@
 import contextlib
 import json
 
-from fresh_root import Root, Service, run
+from fresh_root import Root, Service, lend_micromamba, run
 from netns import Talker
 from harness import until
 
 LANGUAGES = ["c", "cpp", "python", "go", "rust"]
-TOOLS = ["git", "cmake", "cargo", "python3-pip", "python3-setuptools", "python3-wheel", "golang-go",
+TOOLS = ["git", "cargo", "python3-pip", "python3-setuptools", "python3-wheel", "golang-go",
          "golang-golang-x-crypto-dev", "golang-github-minio-highwayhash-dev", "golang-github-burntsushi-toml-dev"]
 
 
@@ -17,7 +17,9 @@ def claimants(root: Root) -> int:
 
 
 def check_programs(root: Root, origin: str, units: str = "/lib") -> None:
+    lend_micromamba(root.path)
     root.call("/packages/source/tools/install", "client")
+    root.call("/packages/source/tools/dependencies/install-toolchain", "cmake")
     root.install(*TOOLS)
     root.call("/packages/source/tests/package/build_programs.sh", origin, "/packages/source", f"/packages/{origin}")
     service = Service(root, units=units)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The quick start builds and runs with the compiler and libraries of another Debian release.
+"""The quick start builds and runs with the libraries of another Debian release, and installs GCC 16 there.
 
 usage: quickstart_root_test.py TOP CODENAME
 """
@@ -8,7 +8,7 @@ import pathlib
 import sys
 import tempfile
 
-from fresh_root import Root, copy_checkout, run, skip
+from fresh_root import Root, copy_checkout, lend_micromamba, run, skip
 
 CHECKOUT = "/driftlock"
 
@@ -25,12 +25,12 @@ def main():
         try:
             with Root(folder, codename) as root:
                 copy_checkout(top, root.path / CHECKOUT.lstrip("/"))
+                lend_micromamba(root.path)
                 # The quick start runs in a network namespace, which has no route to the mirror.
                 root.call(f"{CHECKOUT}/tools/install", "quickstart", "dpdk", "bpf")
                 said = run(*root.inside(f"{CHECKOUT}/tools/quickstart", "--once", "--dpdk"),
                            env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
                 assert "Two clients want one lock" in said, said
-                print(root.call("g++", "--version").splitlines()[0])
         finally:
             run("umount", "-l", folder)
 

@@ -10,13 +10,12 @@ If FOLDER is given, the root is made there and stays, so that a failure can be e
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 
 import yaml
-from fresh_root import copy_checkout, debootstrap, run, skip
+from fresh_root import copy_checkout, debootstrap, lend_micromamba, run, skip
 
 CHECKOUT = "/srv/driftlock"
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "CI": "true",
@@ -41,11 +40,7 @@ def workflow_commands(top):
 
 def make_root(root, top, codename):
     debootstrap(root, codename)
-    shutil.copy("/etc/hosts", root / "etc/hosts")
-    # A site may sign its mirror of npm with its own authority.
-    authorities = "usr/local/share/ca-certificates"
-    if os.path.isdir(f"/{authorities}"):
-        shutil.copytree(f"/{authorities}", root / authorities, dirs_exist_ok=True)
+    lend_micromamba(root)
     clone = root / CHECKOUT.lstrip("/")
     run("git", "clone", "--quiet", "--no-hardlinks", top, clone)
     copy_checkout(top, clone)

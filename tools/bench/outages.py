@@ -25,7 +25,7 @@ from outage_lab import HOSTS, LINK_DOWN, LINK_UP, NODES, Election, Lab, address,
 from services import TOP, support
 
 ROUNDS, LENGTH_S = int(os.environ.get("ROUNDS", "20")), int(os.environ.get("LENGTH_S", "600"))
-COMPILER = "yes src/lock/engine.cpp | xargs -n1 -P$(nproc) g++ -std=c++20 -O2 -I. -c -o /dev/null"
+COMPILER = "yes src/lock/engine.cpp | xargs -n1 -P$(nproc) g++ -std=c++23 -O2 -I. -c -o /dev/null"
 PEERS = "Redis", "etcd", "PostgreSQL"
 SETTLING_S = 5.5  # a node that has joined takes nothing over for cluster.grace_ms
 NUMBERS = itertools.count(1)

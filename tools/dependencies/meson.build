@@ -6,6 +6,8 @@ sodium_dep = dependency('libsodium', kwargs: system)
 xxhash_dep = dependency('libxxhash', version: '>=0.8', kwargs: system)
 # If toml++ or prometheus-cpp is not installed, Meson fetches it by its file in wraps/.
 tomlplusplus_dep = dependency('tomlplusplus', version: '>=3', default_options: ['default_library=static'], kwargs: system)
+toml_lib = static_library('driftlock_toml', 'toml.cpp', override_options: wiring,
+  dependencies: tomlplusplus_dep.partial_dependency(compile_args: true, includes: true))
 highwayhash_dep = cpp.find_library('highwayhash', required: get_option('highwayhash'))
 aes_gcm = get_option('aes_gcm').require(cpp.has_header_symbol('intel-ipsec-mb.h', 'init_mb_mgr_auto'),
   error_message: 'AES-GCM needs intel-ipsec-mb 1.0 or later')

@@ -24,7 +24,7 @@ const paths = pkgConfig("--libs-only-L").map((option) => `-Wl,-rpath,${option.sl
 fs.mkdirSync(folder, { recursive: true });
 execFileSync(
   process.env.CXX || "c++",
-  ["-std=c++20", "-O2", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread", "-Wl,-z,nodelete", `-I${top}/src/api`, ...paths,
+  ["-std=c++23", "-O2", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread", "-Wl,-z,nodelete", `-I${top}/src/api`, ...paths,
     "-o", path.join(folder, "driftlock_addon.node"), path.join(__dirname, "addon/addon.cpp"), ...pkgConfig("--libs")],
   { stdio: "inherit" },
 );

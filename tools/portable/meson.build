@@ -16,13 +16,13 @@ endforeach
 # Objects, because a static library would bring its shared dependencies along.
 objects = []
 foreach part : [libdriftlock, hw_client_lib, hw_os_lib, client_session_lib, client_routing_lib, client_blocking_lib,
-                wire_lib, mac_lanes_lib, mac_lanes_512_lib]
+                wire_lib, mac_lanes_lib, mac_lanes_512_lib, toml_lib]
   objects += part.extract_all_objects(recursive: false)
 endforeach
 has_glibc = cpp.has_header('gnu/libc-version.h')
 own_runtime = ['-static-libstdc++', '-static-libgcc']
-portable_lib = shared_library('driftlock', 'toml.cpp', has_glibc ? [] : 'musl.c', objects: objects,
-  dependencies: [archives, threads_dep, tomlplusplus_dep.partial_dependency(compile_args: true, includes: true)],
+portable_lib = shared_library('driftlock', has_glibc ? [] : 'musl.c', objects: objects,
+  dependencies: [archives, threads_dep],
   link_args: ['-Wl,--version-script,' + api / 'libdriftlock.map', own_runtime],
   link_depends: api / 'libdriftlock.map',
   override_options: wiring, soversion: '1', build_by_default: false)

@@ -53,8 +53,9 @@ Result<std::unique_ptr<PathWatch>> watch_paths(const AgentSettings& settings) {
 Result<std::vector<std::unique_ptr<AgentSocket>>> listen_at_all(const AgentSettings& settings) {
   std::vector<std::unique_ptr<AgentSocket>> sockets;
   std::string trouble;
-  for (const std::string& path :
-       settings.socket.empty() ? agent_socket_paths() : std::vector{settings.socket}) {
+  std::vector<std::string> paths = agent_socket_paths();
+  if (!settings.socket.empty()) paths = {settings.socket};
+  for (const std::string& path : paths) {
     Result<std::unique_ptr<AgentSocket>> socket = AgentSocket::listen_at(path);
     if (socket.ok())
       sockets.push_back(std::move(socket).value());

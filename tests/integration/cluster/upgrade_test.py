@@ -28,7 +28,8 @@ def build_release(source, release, folder):
     if not os.path.exists(f"{folder}/build/build.ninja"):
         os.makedirs(folder, exist_ok=True)
         run(["sh", "-ec", 'git -C "$0" archive "$1" | tar -x -C "$2"', source, release, folder])
-        run(["meson", "setup", "--buildtype=plain", "-Dwerror=false", f"{folder}/build", folder], timeout_s=600)
+        run(["env", "CC=/usr/bin/gcc", "CXX=/usr/bin/g++",  # the releases were built by Debian's compiler
+             "meson", "setup", "--buildtype=plain", "-Dwerror=false", f"{folder}/build", folder], timeout_s=600)
     run(["ninja", "-C", f"{folder}/build", *PROGRAMS], timeout_s=3000)
     return [f"{folder}/build/{name}" for name in PROGRAMS]
 

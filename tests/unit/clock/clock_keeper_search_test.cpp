@@ -39,8 +39,8 @@ Answer chronyd(bool synchronized) {
   return [=](const Message& request) {
     constexpr std::uint8_t kTracking = 33;
     const std::uint8_t kind = request[5] == kTracking ? 5 : 2;  // else: it has no sources
-    Message reply{6, 2, 0, 0, 0, request[5], 0, kind};
-    reply.resize(kChronyTrackingBytes);
+    Message reply(kChronyTrackingBytes);
+    std::ranges::copy(Message{6, 2, 0, 0, 0, request[5], 0, kind}, reply.begin());
     std::copy_n(&request[8], 4, &reply[16]);
     if (request[5] == kTracking) reply[28] = 192;  // reference id
     if (!synchronized) reply[55] = 3;

@@ -41,9 +41,9 @@ void expect_digits(double value, double published) {
 TEST(Stability, TermsThatNeedAMissingValueAreLeftOut) {
   const std::vector<double> before{0, 3, 1, 4, 1, 5, 9, 2};
   const std::vector<double> after{106, 105, 103, 105, 108, 109, 107};
-  std::vector<double> whole = before;
-  whole.insert(whole.end(), 2, std::nan(""));
-  whole.insert(whole.end(), after.begin(), after.end());
+  std::vector<double> whole(before.size() + 2 + after.size(), std::nan(""));
+  std::ranges::copy(before, whole.begin());
+  std::ranges::copy_backward(after, whole.end());
   const Deviations gapped = deviations_at(whole, 1.0, 2);
   const Deviations a = deviations_at(before, 1.0, 2);
   const Deviations b = deviations_at(after, 1.0, 2);

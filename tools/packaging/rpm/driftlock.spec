@@ -24,9 +24,9 @@ Source2:        https://github.com/jupp0r/prometheus-cpp/archive/v1.3.0/promethe
 ExclusiveArch:  x86_64 aarch64
 
 %if 0%{?rhel} == 9
-BuildRequires:  gcc-toolset-14-gcc-c++ gcc-toolset-14-gcc-plugin-annobin
+BuildRequires:  gcc-toolset-16-gcc-c++ gcc-toolset-16-gcc-plugin-annobin
 %else
-BuildRequires:  gcc-c++ >= 12 pkgconfig(tomlplusplus) %{?with_daemon:pkgconfig(prometheus-cpp-core)}
+BuildRequires:  gcc-c++ >= 16 libstdc++-static pkgconfig(tomlplusplus) %{?with_daemon:pkgconfig(prometheus-cpp-core)}
 %endif
 BuildRequires:  meson >= 0.63 pkgconfig(libsodium) pkgconfig(libxxhash)
 %if %{with aes_gcm}
@@ -70,7 +70,7 @@ cp -r packagefiles/prometheus-cpp/. prometheus-cpp
 
 %build
 %if 0%{?rhel} == 9
-. /opt/rh/gcc-toolset-14/enable
+. /opt/rh/gcc-toolset-16/enable
 %endif
 %{?set_build_flags}
 meson setup build --buildtype=plain --prefix=%{_prefix} --libdir=%{_libdir} --sbindir=%{_sbindir} \
