@@ -73,7 +73,8 @@ def inflict(fault, front, resource):
         keeper = keeper_of(front)
         order = [(keeper, to_keeper), (front, to_front)]
         for pid, number in order if to_keeper == signal.SIGSTOP else reversed(order):
-            os.kill(pid, number)
+            if number:  # the first signal may have ended the other process already
+                os.kill(pid, number)
 
 
 def late_writes(bench, client, prefix, name, fault, habits):
