@@ -35,8 +35,7 @@ FAMILIES = (("tests/unit",), ("src/node",), ("src/command",), ("tests", "tools/e
 DEEP_CHECKS = ("clang-analyzer-*", "bugprone-stringview-nullptr", "bugprone-multiple-statement-macro",
                "bugprone-suspicious-semicolon", "bugprone-assert-side-effect", "misc-unused-using-decls",
                "modernize-use-nullptr", "readability-container-size-empty")
-# --new reads a template's body only if the checked files use it. Most templates of the libraries are unused.
-QUICK = ["--checks=-" + ",-".join(DEEP_CHECKS), "--extra-arg=-fdelayed-template-parsing"]
+QUICK = ["--checks=-" + ",-".join(DEEP_CHECKS)]
 ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
 XXHASH_ASSERTS = "-DXXH_DEBUGLEVEL=1"  # xxHash's assertions tell the analyzer that a null input has no bytes
 SKIPPED = 77

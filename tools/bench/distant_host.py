@@ -43,11 +43,11 @@ def distant_host(round_trip_s: float) -> Iterator[list[str]]:
         ends = open_tun("near"), open_tun("far")
         for end in ends:
             stack.callback(os.close, end)
-        for words, commands in (
-                ([], f"address replace {NEAR_NETWORK}.1/24 dev lo\nlink set near up\nroute add 10.78.0.1 dev near\n"
-                     f"link set far netns {host.pid}\n"),
-                (enter, "address add 10.78.0.1 dev far\nlink set far up\nroute add default dev far\n")):
-            subprocess.run([*words, "ip", "-batch", "-"], input=commands, text=True, check=True)
+        near = (f"address replace {NEAR_NETWORK}.1/24 dev lo\nlink set near up\nroute add 10.78.0.1 dev near\n"
+                f"link set far netns {host.pid}\n")
+        far = "address add 10.78.0.1 dev far\nlink set far up\nroute add default dev far\n"
+        subprocess.run(["ip", "-batch", "-"], input=near, text=True, check=True)
+        subprocess.run([*enter, "ip", "-batch", "-"], input=far, text=True, check=True)
         stopping = threading.Event()
         thread = threading.Thread(target=relay, args=(ends, round_trip_s / 2, stopping))
         thread.start()

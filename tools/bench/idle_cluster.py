@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What idle nodes cost. `alone`: the processor time of one node. `cluster`: what three nodes cost an etcd with its
-defaults, and the processor while etcd answers, hangs or is gone. `traffic`: the datagrams between 3 to 15 nodes, and the
-time from a node's death to the grant of one of its locks. `clients`: what idle clients cost that have once used
+defaults, and the processor while etcd answers, hangs or is gone. `traffic`: the datagrams between 3 to 15 nodes, and
+the time from a node's death to the grant of one of its locks. `clients`: what idle clients cost that have once used
 every node of five; DRIFTLOCK_LIBRARY names their C library.
 
 usage: [MINUTES=60] [NODES=3,5,9,15] [CLIENTS=2000] idle_cluster.py DRIFTLOCKD DRIFTLOCK

@@ -7,7 +7,7 @@ namespace driftlock {
 namespace {
 
 // After a crash, a node may have to wait for its whole horizon.
-constexpr Duration kWriteTimeMax = std::chrono::seconds(5);
+constexpr Duration kWriteTimeMax(5 * kSecond);
 constexpr int kFadesBy = 8;  // a slow write counts an eighth less after each further write
 
 }  // namespace

@@ -43,6 +43,7 @@ class LocalStoreTest : public testing::Test {
     CoordinatorAnswer answer;
     EXPECT_TRUE(next.next(answer));
     std::vector<Nanoseconds> ends;
+    ends.reserve(answer.read.size());
     for (const KeyValue& pair : answer.read)
       ends.push_back(decode_stored_hold(pair.value)->until_ns / kSecond);
     return ends;

@@ -39,6 +39,7 @@ class Election {
     for (int second = 0; second < seconds; ++second) {
       now_ns_ += kSecond;
       std::vector<ClientSample> samples;
+      samples.reserve(queue_.size());
       for (Candidate& each : queue_) samples.push_back(sample_of(each, samples.empty()));
       predictor_.judge(samples);
       std::size_t next = 1;
