@@ -33,6 +33,11 @@ add_project_arguments(
     '-Wno-psabi',  # keys and seeds are aligned for AVX2; nobody links with what GCC 4.5 built
   ]),
   language: 'cpp')
+# A libstdc++ that was built for an old glibc, as conda-forge's is, times a condition variable by the time of day.
+# A step back of the clock would then stop every thread that waits. Suite lint checks the result.
+if cpp.has_header_symbol('pthread.h', 'pthread_cond_clockwait')
+  add_project_arguments('-D_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1', language: 'cpp')
+endif
 # Lines and functions are named in a backtrace. What only a debugger reads took a quarter of the
 # build's time; who wants it: meson configure -Dcpp_args=-g
 if get_option('debug')

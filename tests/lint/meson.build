@@ -5,6 +5,7 @@ bash = find_program('bash')
 test('dependencies', python3,
   args: [files('check_dependencies.py'), meson.project_source_root(), meson.project_build_root()],
   depends: [driftlockd, client_lib], suite: 'lint', timeout: 300)
+test('steady_waits', bash, args: [files('check_steady_waits.sh'), driftlockd, driftlock_exe, libdriftlock], suite: 'lint')
 test('style', python3, args: [files('check_style.py'), meson.project_source_root()], suite: 'lint', timeout: 300)
 test('structure', python3, args: [files('check_structure.py'), meson.project_source_root()], suite: 'lint', timeout: 300)
 test('format', bash, args: [files('check_format.sh'), meson.project_source_root()], suite: 'lint', timeout: 300)
