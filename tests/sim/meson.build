@@ -70,6 +70,7 @@ foreach name, options : {
   'accused_without_a_comparison': '--seed 30104115 --nodes 7 --faults all --keep 1,13,15,21,25,29',
   'outvoted_and_then_cut_off': '--seed 30102192 --nodes 7 --faults all',
   'two_improbable_estimates_apart': '--seed 33140631 --nodes 3 --survive',
+  'dead_holder_and_four_steps': '--seed 34011430 --nodes 3 --faults all',
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')

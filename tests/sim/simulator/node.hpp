@@ -108,6 +108,7 @@ class SimNode {
   [[nodiscard]] bool frozen() const { return events_.now_ns() < frozen_until_ns_; }
   [[nodiscard]] const Engine* engine() const { return engine_.get(); }
   [[nodiscard]] Engine* engine() { return engine_.get(); }
+  [[nodiscard]] Nanoseconds steps_ns() const { return seen_off_ns_; }
   [[nodiscard]] NodeTime& time() { return time_; }
   [[nodiscard]] ClockReading read() const { return time_.read(); }
   [[nodiscard]] const FastPathCounters& counters() const { return *counters_; }

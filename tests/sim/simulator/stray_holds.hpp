@@ -14,8 +14,10 @@ namespace driftlock::sim {
 
 class StrayHolds {
  public:
-  void check(const Engine& engine, std::span<const std::unique_ptr<SimClient>> clients,
-             Events& events) {
+  // `steps_ns` is the sum of the steps that the node has found in its clock.
+  void check(const Engine& engine, Nanoseconds steps_ns,
+             std::span<const std::unique_ptr<SimClient>> clients, Events& events) {
+    const bool has_stepped = std::exchange(steps_ns_, steps_ns) != steps_ns;
     if (engine.gauges().holds_repaired.read() != 0)
       events.violate("repair", "a client and its node disagreed about a hold");
     const LockTable& locks = engine.locks();
@@ -31,6 +33,7 @@ class StrayHolds {
         Suspect& suspect = suspects_[{session.id, std::uint64_t{claim.token}}];
         if (std::exchange(suspect.lease_end_ns, session.lease_end_ns) == session.lease_end_ns)
           continue;
+        if (has_stepped) continue;  // the node has moved all lease ends with its clock
         if (++suspect.renewals <= kLateRenewalsMax) continue;
         events.violate("stray", "client " + std::to_string(client) + " renews token " +
                                     std::to_string(claim.token) + ", which it does not hold");
@@ -45,6 +48,7 @@ class StrayHolds {
     Nanoseconds lease_end_ns = 0;
     int renewals = 0;
   };
+  Nanoseconds steps_ns_ = 0;
   std::map<std::pair<std::uint64_t, std::uint64_t>, Suspect> suspects_;  // by session and token
 };
 

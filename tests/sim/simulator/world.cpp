@@ -246,7 +246,7 @@ void World::publish_clock() {
   for (Place& place : nodes_) {
     place.node->publish_clock();
     if (const Engine* engine = std::as_const(*place.node).engine())
-      place.strays.check(*engine, clients_, events_);
+      place.strays.check(*engine, place.node->steps_ns(), clients_, events_);
   }
   events_.after(kClockPublishedNs, [this] { publish_clock(); });
 }
