@@ -64,6 +64,9 @@ def make_release(top, build, root):
 
 def install_by_meson(build, root):
     """As `meson install` would in there, but for the headers: programs are to be built from git."""
+    # Programs that were built in there would find the libstdc++ of its GCC 16 by themselves.
+    (root.path / "etc/ld.so.conf.d/00-gcc.conf").write_text("/usr/local/lib/driftlock-toolchain/gcc/lib\n")
+    root.call("ldconfig")
     run("meson", "install", "-C", build, "--no-rebuild", "--destdir", root.path, "--tags", "runtime,service")
     root.call("env", "MESON_INSTALL_PREFIX=/usr/local", "/packages/source/tools/packaging/set-up-service",
               "/usr/local/share/driftlock", "/usr/local/bin")
