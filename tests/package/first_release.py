@@ -25,7 +25,10 @@ def first_packages(top: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
             run("env", "CC=/usr/bin/gcc", "CXX=/usr/bin/g++",
                 "meson", "setup", "--buildtype=plain", "-Dwerror=false", folder / "build", folder)
         run("ninja", "-C", folder / "build", *FIRST_TARGETS)
-        run(folder / "tools/package", "--build", folder / "build", "--output", folder / "packages")
+        # dpkg-shlibdeps must find Debian's C++ runtime, even if the loader prefers another compiler's.
+        multiarch = run("/usr/bin/gcc", "-print-multiarch").strip()
+        run("env", f"LD_LIBRARY_PATH=/lib/{multiarch}:/usr/lib/{multiarch}",
+            folder / "tools/package", "--build", folder / "build", "--output", folder / "packages")
     return folder / "packages"
 
 
