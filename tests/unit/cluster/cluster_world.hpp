@@ -311,6 +311,7 @@ class ClusterWorld {
       const auto address = member.promises().address_of(message.to);
       ++messages_sent;
       if (!address || chance(peer_loss)) continue;
+      if (address->ipv4 >= nodes_.size()) continue;  // a node of another service
       if (!node.knows_vouching) {
         message.vouches = false;
         message.vouched = {};
