@@ -1,8 +1,9 @@
 # Guests under QEMU with emulated NICs and PTP hardware clocks: `./tools/test --hil`, or
 # `meson test -C build --suite hil`. Not among the default suites: minutes of two cores.
+# These also run in a Debian guest, whose libstdc++ is older than the compiler's.
 witness = executable('witness', 'witness.cpp', include_directories: root_include,
-  dependencies: [driftlock_clock_dep, hw_dep])
-igb_latch = executable('igb_latch', 'igb_latch.cpp')
+  dependencies: [driftlock_clock_dep, hw_dep], link_args: '-static-libstdc++')
+igb_latch = executable('igb_latch', 'igb_latch.cpp', link_args: '-static-libstdc++')
 lab_environment = {'PYTHONPATH': meson.project_source_root() / 'tests/integration/support'}
 foreach name : ['ptp', 'dpdk', 'cluster']
   test('hil_' + name, python,
