@@ -21,6 +21,7 @@ Descriptor connect_and_send(const std::string& path, const ProgramReport& report
   errno = ENAMETOOLONG;
   if (path.empty() || !fill_address(address, path)) return {};
   Descriptor agent(socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!agent.is_open()) return {};
   const bool is_sent =
       connect(agent.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 &&
       send(agent.get(), &report, sizeof(report), MSG_NOSIGNAL) >= 0;

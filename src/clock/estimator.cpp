@@ -23,6 +23,7 @@ constexpr double kSettingNs = 1e8;  // a larger step is no swing of a servo: the
 
 std::vector<std::size_t> window_sizes() {
   std::vector<std::size_t> sizes;
+  sizes.reserve(2 * WindowForecasts::size());
   for (std::size_t i = 0; i < 2 * WindowForecasts::size(); ++i) {
     sizes.push_back(WindowForecasts::samples(i % WindowForecasts::size()));
   }

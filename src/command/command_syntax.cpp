@@ -90,12 +90,13 @@ CommandSyntax::Option CommandSyntax::callback(const std::string& names,
 
 void CommandSyntax::duration(const std::string& names, Nanoseconds& value,
                              const std::string& help) {
-  const auto take = [&value, name = names.substr(0, names.find(','))](const std::string& given) {
-    const Result<Nanoseconds> parsed = parse_duration(given);
+  const auto take = [&value, name = names.substr(0, names.find(','))](const CLI::results_t& given) {
+    const Result<Nanoseconds> parsed = parse_duration(given.front());
     if (!parsed.ok()) throw CLI::ValidationError(name, parsed.error().message);
     value = parsed.value();
+    return true;
   };
-  callback(names, take, help);
+  app_.add_option(names, CLI::callback_t(take), help)->type_name("TEXT");
 }
 
 void CommandSyntax::flag(const std::string& names, bool& value, const std::string& help) {

@@ -38,6 +38,8 @@ DEEP_CHECKS = ("clang-analyzer-*", "bugprone-stringview-nullptr", "bugprone-mult
 QUICK = ["--checks=-" + ",-".join(DEEP_CHECKS)]
 ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
 XXHASH_ASSERTS = "-DXXH_DEBUGLEVEL=1"  # xxHash's assertions tell the analyzer that a null input has no bytes
+# The analyzer assumes that no function of a system header frees memory; libbpf's do.
+LIBBPF_FREES = "--no-system-header-prefix=bpf/libbpf.h"
 SKIPPED = 77
 
 
@@ -70,7 +72,8 @@ def gcc_library():
 def flags_of(command):
     """The compiler's arguments, without those that name the file or its target, or that tune GCC."""
     words = [word for word in shlex.split(command.partition(" -MD ")[0]) if not word.startswith("--param=")]
-    return [*words[next(i for i, word in enumerate(words) if word.startswith("-")):], XXHASH_ASSERTS, gcc_library()]
+    first = next(i for i, word in enumerate(words) if word.startswith("-"))
+    return [*words[first:], XXHASH_ASSERTS, LIBBPF_FREES, gcc_library()]
 
 
 def groups_of(paths, key):
@@ -86,9 +89,7 @@ def family_of(path, top):
 def run_tidy(tidy, build, path, flags, more):
     started = time.monotonic()
     # Compiled by gcc: clang is not told of flags that it does not know.
-    # The analyzer assumes that no function of a system header frees memory; libbpf's do.
-    done = subprocess.run([tidy, "--quiet", "--extra-arg=--no-system-header-prefix=bpf/libbpf.h",
-                           "--extra-arg=-Wno-unknown-warning-option", *more, str(path), "--", *flags],
+    done = subprocess.run([tidy, "--quiet", "--extra-arg=-Wno-unknown-warning-option", *more, str(path), "--", *flags],
                           cwd=build, capture_output=True, text=True)
     return path, done.returncode, done.stdout, time.monotonic() - started
 

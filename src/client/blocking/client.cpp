@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -80,7 +81,7 @@ Client::~Client() {
     return;
   }
   // Its thread is the parent's: what stands for it here can neither be joined nor ended.
-  static_cast<void>(std::make_unique<std::thread>(std::move(thread_)).release());
+  std::ignore = std::make_unique<std::thread>(std::move(thread_)).release();
 }
 
 Status Client::usable() const {

@@ -47,6 +47,7 @@ bool is_host_of_admin(const Settings& settings, const SocketAddress& server) {
         [&](const SocketAddress& each) { return each.endpoint().same_host(server.endpoint()); });
   }
   const Descriptor probe(socket(server.family(), SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  if (!probe.is_open()) return false;
   const SocketAddress any_port = server.with_port(0);
   return bind(probe.get(), any_port.data(), any_port.size()) == 0;  // only a local address can be
 }

@@ -28,16 +28,18 @@ Result<std::unique_ptr<AgentSocket>> AgentSocket::listen_at(const std::string& p
   if (!fill_address(address, path))
     return Error{path + ": the path of a socket has 107 bytes at most"};
   const auto* const name = reinterpret_cast<const sockaddr*>(&address);
+  Descriptor socket = packet_socket();
+  const Descriptor probe = packet_socket();
+  if (!socket.is_open() || !probe.is_open()) return errno_error("cannot open a socket for " + path);
   std::error_code ignored;
   if (std::filesystem::is_socket(path, ignored)) {
-    if (connect(packet_socket().get(), name, sizeof(address)) == 0 || errno != ECONNREFUSED)
+    if (connect(probe.get(), name, sizeof(address)) == 0 || errno != ECONNREFUSED)
       return Error{path + " is in use: is another agent running?"};
     unlink(path.c_str());
   } else if (std::filesystem::exists(path, ignored)) {
     return Error{path + " exists, and is not a socket"};
   }
   std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
-  Descriptor socket = packet_socket();
   const mode_t before = umask(0111);
   const bool is_bound = bind(socket.get(), name, sizeof(address)) == 0;
   umask(before);

@@ -35,6 +35,7 @@ Descriptor ask_sock_diag(std::uint16_t type, int flags, std::uint8_t family,
   } request{{sizeof(request), type, static_cast<std::uint16_t>(NLM_F_REQUEST | flags), 0, 0},
             {family, IPPROTO_TCP, 0, 0, kClosedHere, id}};
   Descriptor kernel(socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+  if (!kernel.is_open()) return {};
   return send(kernel.get(), &request, sizeof(request), 0) > 0 ? std::move(kernel) : Descriptor();
 }
 
@@ -51,6 +52,7 @@ std::uint64_t group_id_in(NetlinkBytes attributes) {
 void add_unsent(std::uint8_t family, std::uint64_t group_id, std::vector<inet_diag_msg>& found) {
   constexpr std::size_t kFixedBytes = sizeof(nlmsghdr) + sizeof(inet_diag_msg);
   const Descriptor kernel = ask_sock_diag(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, {});
+  if (!kernel.is_open()) return;
   std::vector<std::uint8_t> buffer(32768);
   for (ssize_t size = 0;
        (size = recv(kernel.get(), buffer.data(), buffer.size(), MSG_DONTWAIT)) > 0;) {

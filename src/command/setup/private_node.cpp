@@ -46,6 +46,7 @@ std::string find_daemon() {
 // The usual port, so that clients find a restarted node. If it is taken, the node chooses one.
 std::string port_if_free(int type, std::uint16_t port) {
   const Descriptor probe(socket(AF_INET, type | SOCK_CLOEXEC, 0));
+  if (!probe.is_open()) return "0";
   const int on = 1;
   if (type == SOCK_STREAM) setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};

@@ -99,7 +99,8 @@ void lay_over_rules(const Options& options, const SharedSettings& shared, RuleTa
   for (const AdvanceNamespace& each : early_namespaces(options)) in_engine.insert(each.id);
   for (const auto& [id, rule] : rules) in_engine.insert(id);
   for (const auto& [id, fields] : fields_by_id<std::uint16_t>(shared, "namespace/")) {
-    NamespaceRule rule = rules.contains(id) ? rules[id] : NamespaceRule();
+    NamespaceRule rule;
+    if (rules.contains(id)) rule = rules[id];
     for (const auto& [field, value] : fields) {
       if (!value.empty()) rule[field] = value;
     }
