@@ -30,7 +30,8 @@ test('scenarios', python, args: usual_scenarios, depends: workers,
 test('scenarios_when_busy', python, args: scenarios_test + 'busy', depends: workers, env: client_environment,
   suite: 'runtimes', is_parallel: false, timeout: 900)
 # The command has no client before it asks for its lock, so there is nothing to copy.
-test('scenarios_of_copies', python, args: scenarios_test + 'copies', depends: workers, suite: 'runtimes', timeout: 900,
+test('scenarios_of_copies', python, args: scenarios_test + 'copies', suite: 'runtimes', timeout: 900,
+  depends: [workers, shared_module('without_io_uring', 'worker/without_io_uring.c')],
   env: client_environment + {'CLIENTS': 'c,cpp,python,pure-python,asyncio,go,rust,java,node'})
 test('other_systems', python, args: usual_scenarios, depends: libdriftlock,
   env: client_environment + {'CLIENTS': 'python-darwin,python-win32,go-wine'}, suite: 'systems', timeout: 900)

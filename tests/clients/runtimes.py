@@ -49,6 +49,7 @@ OWN_TESTS_RULES = "60: hold_max_ms=3600000"  # the node of own_tests() needs the
 
 
 def own_tests(work: pathlib.Path, client: str, *options: str) -> str:
+    os.environ["PATH"] += f":{work.parents[1]}/tools/driftlock"  # the tests of a private node run the command
     if client == "node":
         return call("timeout", 400, *node(work), NODE / "test/locks.test.mjs")
     said = call(*java(work), "-Xcheck:jni", *options, "org.junit.platform.console.ConsoleLauncher",

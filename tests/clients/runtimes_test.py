@@ -76,7 +76,6 @@ def case_on_another_system(service: Service) -> None:
 def case_own_tests(service: Service) -> None:
     """With these leases, a lock that leaks makes a test hang."""
     start(service, namespaces__rules=runtimes.OWN_TESTS_RULES, **LONG_TERM)
-    os.environ["PATH"] += f":{os.path.dirname(sys.argv[2])}"
     print(runtimes.own_tests(WORK, CLIENT))
 
 

@@ -183,7 +183,8 @@ def leader_has_a_busy_runtime(cell):
 
 def run_two_copies(cell, term, stored_s):
     """The first copy leads, and vanishes without a word. The second does the same. Returns the first one's token."""
-    cell.use_own_process("setsid")
+    preloaded = f"{os.environ['WORK']}/libwithout_io_uring.so" if cell.worker.client == "node" else ""
+    cell.use_own_process("setsid", "env", f"LD_PRELOAD={preloaded}")
     cell.open(term=term)
     cell.worker.say("wait", cell.who, f"{cell.lock}.before", LONG, 0)
     cell.expect("granted")
