@@ -48,8 +48,8 @@ void start_each(Client& client, std::span<const client::Operation> operations,
                 std::span<client::Completion> answers) {
   std::latch left(static_cast<std::ptrdiff_t>(operations.size()));
   for (std::size_t i = 0; i < operations.size(); ++i) {
-    client.start(operations[i], [&left, &answer = answers[i]](auto, auto told) {
-      answer = or_give_up(std::move(told));
+    client.start(operations[i], [&left, &answer = answers[i]](auto, const auto& told) {
+      answer = or_give_up(told);
       left.count_down();
     });
   }
