@@ -38,6 +38,10 @@ add_project_arguments(
 if cpp.has_header_symbol('pthread.h', 'pthread_cond_clockwait')
   add_project_arguments('-D_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1', language: 'cpp')
 endif
+# Later versions of Meson turn libstdc++'s assertions on together with ours. They add 15% to a node's instructions.
+if get_option('optimization') in ['2', '3'] and get_option('b_sanitize') == 'none'
+  add_project_arguments('-U_GLIBCXX_ASSERTIONS', language: 'cpp')
+endif
 # Lines and functions are named in a backtrace. What only a debugger reads took a quarter of the
 # build's time; who wants it: meson configure -Dcpp_args=-g
 if get_option('debug')
