@@ -37,7 +37,7 @@ EngineOptions Node::engine_options() const {
   engine.term_default_ns = options_.lease.term_default_ms * kMillisecond;
   engine.term_max_ns = options_.lease.term_max_ms * kMillisecond;
   engine.service_tag = service_tag(options_);
-  engine.has_peers = !cluster_keys_.empty();
+  engine.has_peers = has_peers_;
   engine.has_standby = engine.has_peers && options_.cluster.standby;
   engine.clustered = engine.has_peers || lcores_.size() > 1;
   engine.ready_after_tai_ns = life_->leases_before().of_all();

@@ -60,7 +60,7 @@ PastOptions Node::past_options(const Options& options) {
       lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms;
   return {.wait_ns = wait_ms * kMillisecond,
           .new_service = options.node.new_service,
-          .in_cluster = options.cluster.coordinator == "etcd",
+          .in_cluster = node_id_of(options) != 0,
           .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past"};
 }
 
@@ -126,11 +126,11 @@ Status Node::open_parts() {
     if (!served.ok()) return served;
   }
   serving_ = true;
-  if (single_) single_->start();
+  start_records();
+  if (has_peers_) start_exchanges();
+  cluster_->start();
   read_left_holds();
   inherit_holds();
-  start_records();
-  if (cluster_) start_cluster();
   predictor_->start();
   for (const auto& admin : admins_) admin->start();
   tell_of_leases_before();
@@ -138,11 +138,11 @@ Status Node::open_parts() {
 }
 
 bool Node::waits_for_unknown_past() const {
-  return single_ && !life_->why_past_unknown().empty() && !is_ready(lcores_);
+  return life_->waits_for_unknown_past() && !is_ready(lcores_);
 }
 
 void Node::record_peers() {
-  if (!cluster_) return;
+  if (!has_peers_ || !cluster_) return;
   const ClusterReport report = cluster_->report();
   former_peers_.record(report);
   if (report.serving && !report.brings_kept) forget_kept();
@@ -160,7 +160,7 @@ Status Node::check_past() {
 }
 
 void Node::tell_of_leases_before() const {
-  if (single_ && !life_->why_past_unknown().empty()) {
+  if (life_->waits_for_unknown_past()) {
     log_line(LogLevel::kWarning,
              life_->why_past_unknown() +
                  ": nothing is granted until leases that a node before may have given are over; "
@@ -179,7 +179,7 @@ void Node::tell_of_leases_before() const {
   const auto any_lock_ns =
       static_cast<Nanoseconds>(lcores_.front()->engine->gauges().any_lock_tai_ns.read());
   log_line(LogLevel::kInfo, "leases from before this start may still run: new locks wait for them",
-           {{"any_lock_s", !single_               ? seconds_from_now(before.of_all())
+           {{"any_lock_s", has_peers_             ? seconds_from_now(before.of_all())
                            : any_lock_ns < now_ns ? "0"
                                                   : seconds_from_now(any_lock_ns)},
             {"longest_s", seconds_from_now(before.last())}});
@@ -207,7 +207,7 @@ Status Node::open_clock() {
 }
 
 Status Node::make_lcores() {
-  if (options_.cluster.coordinator == "etcd") {
+  if (has_peers_) {
     if (const Status loaded = cluster_keyring_.load(); !loaded.ok()) return loaded.error();
     cluster_keys_ = cluster_keyring_.in_use();
   }
@@ -350,7 +350,7 @@ NodeView Node::view() {
           .why_past_unknown = life_->why_past_unknown(),
           .rehearsal = rehearsal_,
           .gossip = gossip_.get(),
-          .cluster = cluster_.get()};
+          .cluster = *cluster_};
 }
 
 Node::~Node() {
@@ -366,7 +366,6 @@ Node::~Node() {
   web_.reset();
   if (serving_) history_->stop();
   predictor_.reset();
-  single_.reset();
   for (const auto& lcore : lcores_) {
     if (lcore->shard) lcore->shard->stop();
   }
@@ -376,7 +375,7 @@ Node::~Node() {
   // Its turns look at the shard and at what gossip found.
   if (clock_) clock_->stop();
   if (serving_) record_end();
-  if (serving_ && cluster_) leave_kept();
+  if (serving_ && has_peers_) leave_kept();
 }
 
 // In an orderly end the sessions themselves tell how long leases may still run.
@@ -384,7 +383,7 @@ void Node::record_end() const {
   const ClockReading now = clock_->now();
   LeaseHorizon last;
   for (const auto& lcore : lcores_) last.raise(lcore->engine->leases_given(now));
-  if (cluster_) last.raise_all(cluster_->horizon_of_peers());
+  last.raise_all(cluster_->horizon_of_peers());
   if (now.state != ClockState::kLost) leave_holds(horizon_->with_earlier(last, ClockNow(now)), now);
   const Result<bool> leaves_leases = horizon_->record_end(last);
   if (leaves_leases.ok() && !leaves_leases.value()) take_roster_files(life_->memory_stem());
@@ -417,7 +416,7 @@ bool Node::has_tokens() const {
 }
 
 std::string Node::why_ended() const {
-  return cluster_ ? cluster_->why_ended() : "";
+  return cluster_->why_ended();
 }
 
 std::string Node::ready_line() const {

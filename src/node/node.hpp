@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "hw/os/table_memory.hpp"
+#include "src/cluster/kept/kept_file.hpp"
 #include "src/node/admin/admin.hpp"
 #include "src/node/config/options.hpp"
 #include "src/node/findings/run_exchange.hpp"
@@ -22,7 +23,6 @@
 #include "src/node/threads/gossip_thread.hpp"
 #include "src/node/threads/horizon_thread.hpp"
 #include "src/node/threads/predictor_thread.hpp"
-#include "src/node/threads/single_thread.hpp"
 #include "src/node/web/web_server.hpp"
 
 namespace driftlock {
@@ -78,8 +78,9 @@ class Node {
   [[nodiscard]] EngineOptions engine_options() const;
   [[nodiscard]] Status open_cluster();
   void open_single();
+  [[nodiscard]] Status open_with_peers();
   void start_records();
-  void start_cluster();
+  void start_exchanges();
   [[nodiscard]] Status open_history();
   [[nodiscard]] Status open_shards();
   [[nodiscard]] Status open_gossip();
@@ -95,6 +96,7 @@ class Node {
   [[nodiscard]] NodeView view();
 
   const Options options_;
+  const bool has_peers_ = node_id_of(options_) != 0;
   const Edited edited_;
   const std::string name_;
   const Nanoseconds started_unix_ns_;
@@ -105,7 +107,7 @@ class Node {
   TableMemory memory_;
   std::unique_ptr<AuditLog> audit_;
   Bell news_;
-  std::vector<FormerRoster> former_rosters_;  // until the single thread has them
+  std::vector<FormerRoster> former_rosters_;  // until the cluster thread has them
   std::vector<std::unique_ptr<RosterFile>> roster_files_;
   Lcores lcores_;
   std::unique_ptr<PortWatch> port_;
@@ -113,7 +115,6 @@ class Node {
   std::unique_ptr<HorizonThread> horizon_;
   cluster::KeptContent kept_before_;       // until the store has it
   std::vector<std::string> kept_at_stop_;  // likewise; see left_kept.hpp
-  std::unique_ptr<SingleThread> single_;   // null in a cluster
   std::vector<ClusterKeys> cluster_keys_;  // at the start; none: the node is alone
   std::uint64_t start_ = 0;                // random: names this incarnation
   std::shared_ptr<GossipSocket> peer_socket_;
@@ -124,7 +125,7 @@ class Node {
   NodeSettings settings_{options_, std::bind_front(&Node::install_tenants, this)};
   ClusterKeyring cluster_keyring_{options_, std::bind_front(&Node::install_cluster_keys, this)};
   Agreement agreement_{options_, settings_};
-  SettingsSpread spread_;
+  SettingsSpread spread_{has_peers_};
   std::unique_ptr<HoldHistory> history_;
   std::unique_ptr<PredictorThread> predictor_;
   std::unique_ptr<WebServer> web_;

@@ -33,7 +33,7 @@ class InheritTask final : public EngineTask {
 // If the directory may be an old copy, other holders may have come since.
 void Node::read_left_holds() {
   left_holds_ = take_left_holds(life_->directory(), life_->epoch());
-  if (cluster_ || life_->past_unconfirmed() || !life_->why_past_unknown().empty())
+  if (has_peers_ || life_->past_unconfirmed() || !life_->why_past_unknown().empty())
     left_holds_.clear();
 }
 
@@ -48,7 +48,7 @@ void Node::inherit_holds() {
 }
 
 void Node::leave_holds(const LeaseHorizon& last, const ClockReading& now) const {
-  if (cluster_ || now.state == ClockState::kLost) return;
+  if (has_peers_ || now.state == ClockState::kLost) return;
   LeftHolds holds;
   for (const LeaseHorizon::SlotEnd& each : last.longer()) {
     for (const auto& lcore : lcores_) {

@@ -26,7 +26,7 @@ bool only_resumes(const std::string& record) {
 
 Status Node::read_kept() {
   const std::string& directory = life_->directory();
-  if (!past_options(options_).in_cluster) {
+  if (!has_peers_) {
     if (Status adopted = adopt_left_kept(directory); !adopted.ok()) return adopted;
   }
   Result<std::vector<std::string>> left = read_left_kept(directory);

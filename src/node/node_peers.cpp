@@ -5,6 +5,8 @@
 #include "src/node/history/grant_log.hpp"
 #include "src/node/node.hpp"
 #include "src/node/state/drain_mark.hpp"
+#include "src/node/threads/etcd_cluster_thread.hpp"
+#include "src/node/threads/local_cluster_thread.hpp"
 #include "src/node/threads/repeat.hpp"
 
 namespace driftlock {
@@ -44,7 +46,7 @@ void Node::install_cluster_keys(const std::vector<ClusterKeys>& keys,
 }
 
 Status Node::open_gossip() {
-  if (!cluster_keys_.empty()) {
+  if (has_peers_) {
     Result<std::unique_ptr<GossipSocket>> socket = GossipSocket::open(peer_address(options_));
     if (!socket.ok())
       return Error{"cluster.peer_address, cluster.peer_port: " + socket.error().message};
@@ -56,16 +58,15 @@ Status Node::open_gossip() {
   for (const auto& lcore : lcores_) {
     if (lcore->profiles) profiles.push_back(lcore->profiles.get());
   }
-  Result<std::unique_ptr<GossipThread>> gossip = GossipThread::open(
-      {.options = options_.gossip,
-       .epoch = life_->epoch(),
-       .own = clock_->own(),
-       .profiles = std::move(profiles),
-       .cluster_id =
-           cluster_keys_.empty() ? kNobody : static_cast<NodeId>(options_.cluster.node_id),
-       .cluster_keys = gossip_keys_of(cluster_keys_),
-       .cluster_socket = peer_socket_,
-       .encrypts = options_.cluster.encrypt});
+  Result<std::unique_ptr<GossipThread>> gossip =
+      GossipThread::open({.options = options_.gossip,
+                          .epoch = life_->epoch(),
+                          .own = clock_->own(),
+                          .profiles = std::move(profiles),
+                          .cluster_id = node_id_of(options_),
+                          .cluster_keys = gossip_keys_of(cluster_keys_),
+                          .cluster_socket = peer_socket_,
+                          .encrypts = options_.cluster.encrypt});
   if (!gossip.ok()) return gossip.error();
   gossip_ = std::move(gossip).value();
   return done();
@@ -73,6 +74,7 @@ Status Node::open_gossip() {
 
 // Only the roster tells of long leases, so no client's wish raises the horizon of all slots.
 void Node::open_single() {
+  life_->forget_map();
   std::vector<Roster*> rosters;
   rosters.reserve(lcores_.size());
   for (const auto& lcore : lcores_) rosters.push_back(&lcore->engine->roster());
@@ -80,9 +82,10 @@ void Node::open_single() {
   horizon_ = std::make_unique<HorizonThread>(*life_, lcores_, now, SteadyInstant::long_ago,
                                              std::move(rosters));
   if (!life_->why_past_unknown().empty()) former_rosters_.clear();
-  single_ = std::make_unique<SingleThread>(
-      SingleThread::Parts{*life_, lcores_, news_, options_.port.kind == "dpdk", now,
-                          [this] { return horizon_->on_disk(); }},
+  cluster_ = std::make_unique<LocalClusterThread>(
+      LocalClusterThread::Parts{*life_, lcores_, news_, options_.port.kind == "dpdk", now,
+                                [this] { return horizon_->on_disk(); },
+                                [this] { return horizon_->trouble(); }},
       cluster::SingleStart{client_record(options_, life_->epoch()), life_->earlier_leases(),
                            std::exchange(kept_before_, {}), std::exchange(former_rosters_, {}),
                            life_->token_start(), life_->may_be_outdated(),
@@ -92,17 +95,18 @@ void Node::open_single() {
 Status Node::open_cluster() {
   const ssize_t random = getrandom(&start_, sizeof(start_), 0);
   DRIFTLOCK_ASSERT(random == sizeof(start_));
-  if (cluster_keys_.empty()) {
-    life_->forget_map();
-    open_single();
-    return done();
-  }
+  if (has_peers_) return open_with_peers();
+  open_single();
+  return done();
+}
+
+Status Node::open_with_peers() {
   const auto needed = [this] {
     return SteadyInstant{std::max(lease_end_wanted(lcores_), cluster_->horizon_of_peers())};
   };
   horizon_ = std::make_unique<HorizonThread>(
       *life_, lcores_, [this] { return clock_->now(); }, needed, std::vector<Roster*>());
-  Result<std::unique_ptr<ClusterThread>> opened = ClusterThread::open(
+  Result<std::unique_ptr<ClusterThread>> opened = EtcdClusterThread::open(
       {.options = options_,
        .name = name_,
        .incarnation = life_->epoch(),
@@ -137,7 +141,7 @@ Status Node::open_history() {
       .holds_max = static_cast<std::size_t>(options_.history.holds_max),
       .now = [this] { return clock_->now(); },
       .log = nullptr,
-      .node = static_cast<std::uint16_t>(cluster_ ? options_.cluster.node_id : 0),
+      .node = node_id_of(options_),
       .start = start_,
       .directory = life_->directory() + "/history",
       .disk_bytes_max = static_cast<std::uint64_t>(options_.history.disk_max_mb) << 20};
@@ -158,7 +162,8 @@ void Node::start_records() {
   history_->start();
 }
 
-void Node::start_cluster() {
+// The cluster thread starts afterwards, and takes these orders before its first turn.
+void Node::start_exchanges() {
   if (is_left_drained(life_->directory())) {
     log_line(LogLevel::kWarning, "this node stays drained until `driftlock cluster undrain`");
     cluster_->drain(true);
@@ -166,7 +171,6 @@ void Node::start_cluster() {
   // Until spread_ knows which keys are revoked.
   cluster_->stay_out(cluster::Note());
   cluster_->hold_back(true);
-  cluster_->start();
   cluster_->desk().start(
       [node = view()](cluster::NodeId from, PeerTopic topic, const std::string& question) {
         if (topic == PeerTopic::kRuns) return answer_runs(node.predictor, question);

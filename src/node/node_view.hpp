@@ -30,12 +30,11 @@ struct PeerView {
   std::string name;
   const Lcores& lcores;
   const ClockThread& clock;
-  ClusterThread* cluster = nullptr;  // null: the node is alone
+  ClusterThread& cluster;
 
-  // 0 if the node is alone.
-  [[nodiscard]] std::uint16_t node_id() const {
-    return static_cast<std::uint16_t>(cluster != nullptr ? options.cluster.node_id : 0);
-  }
+  [[nodiscard]] std::uint16_t node_id() const { return node_id_of(options); }
+  // Answers name nodes only if the service can have several.
+  [[nodiscard]] bool is_alone() const { return node_id() == 0; }
 };
 
 // For answers about locks, their history and their clients.
@@ -78,14 +77,15 @@ struct NodeView {
   std::string why_past_unknown;               // empty: the state directory was believed
   RehearsalSource* rehearsal = nullptr;       // null: the clock is a real one
   const GossipThread* gossip = nullptr;       // null: no gossip
-  ClusterThread* cluster = nullptr;           // null: the node is alone
+  ClusterThread& cluster;
 
   [[nodiscard]] PeerView for_peers() const { return {options, name, lcores, clock, cluster}; }
   [[nodiscard]] HoldsView for_holds() const { return {for_peers(), names, history, predictor}; }
   [[nodiscard]] SettingsView for_settings() const {
     return {for_peers(), settings, agreement, spread, cluster_keyring, audit};
   }
-  [[nodiscard]] std::uint16_t node_id() const { return for_peers().node_id(); }
+  [[nodiscard]] std::uint16_t node_id() const { return node_id_of(options); }
+  [[nodiscard]] bool is_alone() const { return node_id() == 0; }
   [[nodiscard]] bool learns_locks() const { return lcores.front()->speculator != nullptr; }
 };
 

@@ -58,6 +58,7 @@ class SingleNode final : private ClusterHost {
   void written(bool is_on_disk);
   // The time until the next turn is due, unless an engine has changes of kept locks before.
   [[nodiscard]] Duration wait() const;
+  [[nodiscard]] ClusterNode& node() { return node_; }
   [[nodiscard]] bool has_joined() const { return !start_.has_value(); }
   [[nodiscard]] SteadyInstant fallback() const { return fallback_; }
 

@@ -114,7 +114,7 @@ json status_answer(const NodeView& view, const json& question, const std::string
               {"lcores", lcore_answers(lcores)},
               {"totals", totals_answer(view)},
               {"metrics", metrics_url}};
-  if (view.cluster != nullptr) answer["cluster_name"] = options.cluster.name;
+  if (!view.is_alone()) answer["cluster_name"] = options.cluster.name;
   if (has_names) answer["quotas"] = quota_answers(view);
   if (trouble != nullptr) answer["not_ready_because"] = trouble->text;
   const PredictorReport predictor = view.predictor.report();
@@ -270,7 +270,7 @@ json options_answer(const Options& options) {
 
 // The options and key files for a new node. The answer contains secrets.
 json node_files_answer(const NodeView& view) {
-  if (view.cluster == nullptr) return cluster_answer(view, json::object(), "");
+  if (view.is_alone()) return cluster_answer(view, json::object(), "");
   if (const Status fit = check_in_touch(view.for_peers()); !fit.ok())
     return {{"error", fit.error().message}};
   const Result<std::optional<std::string>> keys = read_file_if_any(view.options.auth.keys_file);
@@ -400,8 +400,8 @@ void audit_order(const NodeView& view, const json& question, const json& answer,
 
 // Most clusters have the default name, so the node's address is needed too.
 std::string name_of_service(const NodeView& view) {
-  return (view.cluster != nullptr ? "cluster " + view.options.cluster.name + ", node "
-                                  : "the single node ") +
+  return (view.is_alone() ? "the single node "
+                          : "cluster " + view.options.cluster.name + ", node ") +
          view.name + " (" + view.lcores.front()->shard->address() + ")";
 }
 

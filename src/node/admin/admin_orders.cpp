@@ -117,8 +117,7 @@ json force_release(const NodeView& view, const LockKey& name, const json& questi
             {"reason", "not_held"}};
   }
   json answer{{"released", task.released()}};
-  const std::string trouble =
-      view.cluster != nullptr ? view.cluster->report().trouble : view.disk_trouble();
+  const std::string trouble = view.cluster.report().trouble;
   if (!is_free) {
     answer["warning"] =
         "the release is not stored yet. The lock stays taken until it is, or until the holder's "
@@ -142,7 +141,7 @@ json take_lock_answer(const NodeView& view, const json& question, const std::str
     return {{"error", command + " wants a key of 1 to 1024 bytes and a namespace of 0 to 65535"}};
   if (is_for_cluster(view.for_peers(), question)) {
     const cluster::NodeId owner =
-        view.cluster->report().map.slots[slot_named_by(question)].owner.node;
+        view.cluster.report().map.slots[slot_named_by(question)].owner.node;
     if (owner != 0 && owner != view.node_id()) return pass_to_owner(view, question, owner, asker);
   }
   const std::string known = key_of_name(key);
@@ -163,7 +162,7 @@ json reload_keys_answer(const NodeView& view) {
   const std::uint64_t ended_before = sum_of(view.lcores, &EngineGauges::sessions_withdrawn);
   const Status reloaded = view.reload_keys();
   if (!reloaded.ok()) return {{"error", reloaded.error().message}};
-  if (view.cluster != nullptr) compare_with_peers(view.for_settings());
+  compare_with_peers(view.for_settings());
   json others = json::array();
   for (const auto& [node, options] : view.agreement.differences()) {
     if (std::ranges::count(options, "auth.keys_file") != 0) others.push_back(node);

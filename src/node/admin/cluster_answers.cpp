@@ -54,7 +54,7 @@ Nanoseconds longest_silence(const ClusterReport& report, const ClockReading& now
 }
 
 json show(const NodeView& view, const json& question) {
-  const ClusterReport report = view.cluster->report();
+  const ClusterReport report = view.cluster.report();
   const ClockReading now = view.clock.now();
   json nodes = json::array();
   for (const ClusterReport::NodeLine& node : report.nodes) {
@@ -144,13 +144,13 @@ json remove(ClusterThread& cluster, std::int64_t id) {
 // Each node keeps its own list of voters. The node that is asked decides, and tells the others.
 json remove_everywhere(const NodeView& view, json order, const std::string& asker) {
   const std::int64_t id = order.value("node", std::int64_t{0});
-  if (const Nanoseconds wait_ns = wait_before_removal(view.cluster->report(), view.clock.now(), id);
+  if (const Nanoseconds wait_ns = wait_before_removal(view.cluster.report(), view.clock.now(), id);
       wait_ns > 0 && is_for_cluster(view.for_peers(), order)) {
     return {{"error", "node " + std::to_string(id) + " has only just fallen silent: repeat in " +
                           std::to_string(wait_ns / kSecond + 1) + " s"},
             {"reason", "too_soon"}};
   }
-  json answer = remove(*view.cluster, id);
+  json answer = remove(view.cluster, id);
   if (is_for_cluster(view.for_peers(), order)) remove_etcd_member(view, id, answer);
   if (answer.contains("error") || !is_for_cluster(view.for_peers(), order)) return answer;
   order["by"] = asker;
@@ -163,11 +163,11 @@ json remove_everywhere(const NodeView& view, json order, const std::string& aske
 }
 
 json drain(const NodeView& view, bool draining) {
-  view.cluster->drain(draining);
+  view.cluster.drain(draining);
   json answer{{"draining", draining}, {"node", view.node_id()}};
   if (const std::optional<Problem> lack = lack_of_room(view.for_peers()); lack && draining)
     answer["warning"] = lack->text;
-  const ClusterReport report = view.cluster->report();
+  const ClusterReport report = view.cluster.report();
   const bool has_taker = std::ranges::any_of(report.nodes, [&report](const auto& node) {
     return node.alive && node.record.id != report.self &&
            node.record.state == cluster::NodeState::kUp;
@@ -202,8 +202,7 @@ std::uint16_t slot_named_by(const json& question) {
 
 void add_deadlocks_of_cluster(const PeerView& view, const std::set<cluster::NodeId>& heard,
                               json& deadlocks) {
-  if (view.cluster == nullptr) return;
-  for (const cluster::WaitList& cycle : cluster::lasting_deadlocks(view.cluster->waits())) {
+  for (const cluster::WaitList& cycle : cluster::lasting_deadlocks(view.cluster.waits())) {
     const cluster::NodeId node = cycle.front().node;
     if (!heard.contains(node) ||
         std::ranges::count(cycle, node, &cluster::ListedWait::node) != std::ssize(cycle))
@@ -213,7 +212,7 @@ void add_deadlocks_of_cluster(const PeerView& view, const std::set<cluster::Node
 
 // A lapse of the ownership lease is usually over within a moment.
 Status check_in_touch(const PeerView& view) {
-  for (int looks = 0; view.cluster != nullptr && !view.cluster->report().serving; ++looks) {
+  for (int looks = 0; !view.cluster.report().serving; ++looks) {
     if (looks == 40)
       return Error{"this node does not serve, so it may not know of a revocation: ask another one"};
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
@@ -222,14 +221,13 @@ Status check_in_touch(const PeerView& view) {
 }
 
 json cluster_answer(const NodeView& view, const json& question, const std::string& asker) {
-  if (view.cluster == nullptr) {
+  if (view.is_alone()) {
     return {{"error", "this node is alone: cluster.coordinator = \"standalone\""}};
   }
   const std::string action = question.value("action", "show");
   if (action == "show") return show(view, question);
-  if (action == "where") return where(view.cluster->report(), question);
-  if (action == "busiest")
-    return {{"locks", wait_answers(cluster::busiest(view.cluster->waits()))}};
+  if (action == "where") return where(view.cluster.report(), question);
+  if (action == "busiest") return {{"locks", wait_answers(cluster::busiest(view.cluster.waits()))}};
   if (action == "remove") return remove_everywhere(view, question, asker);
   if (action == "rotate_key") return rotate_key(view.for_settings(), question);
   if (action == "drain" || action == "undrain") {
@@ -249,8 +247,8 @@ json cluster_answer(const NodeView& view, const json& question, const std::strin
   if (first < 0 || last < first || last >= kSlotCount || node < 1 || node > 65535) {
     return {{"error", "move wants slots of 0 to 1023 and a node of 1 to 65535"}};
   }
-  if (!view.cluster->move(static_cast<std::uint16_t>(first), static_cast<std::uint16_t>(last),
-                          static_cast<cluster::NodeId>(node))) {
+  if (!view.cluster.move(static_cast<std::uint16_t>(first), static_cast<std::uint16_t>(last),
+                         static_cast<cluster::NodeId>(node))) {
     return {{"error", "there is no node " + std::to_string(node)}};
   }
   return {{"moving", last - first + 1}, {"to", node}};

@@ -48,7 +48,7 @@ nlohmann::json with_etcd_files(const NodeView& view, nlohmann::json files) {
   if (authority->empty()) return files;
   files["etcd_authority"] = authority.value();
   std::string endpoints;
-  for (const std::string& url : voter_urls(view.cluster->report().etcd_members))
+  for (const std::string& url : voter_urls(view.cluster.report().etcd_members))
     endpoints += (endpoints.empty() ? "" : ",") + url;
   if (!endpoints.empty()) files["options"]["cluster.etcd_endpoints"] = endpoints;
   return files;
@@ -71,7 +71,7 @@ Nanoseconds wait_before_removal(const ClusterReport& report, const ClockReading&
 // The member may be left from a removal that etcd refused, or from a node that never started.
 void remove_etcd_member(const NodeView& view, std::int64_t node_id, nlohmann::json& answer) {
   if (answer.contains("error") && answer.value("reason", "") != "no_such_node") return;
-  EtcdMembers members = view.cluster->report().etcd_members;
+  EtcdMembers members = view.cluster.report().etcd_members;
   auto found = std::ranges::find(members, OwnEtcd::name_of(node_id), &EtcdMember::name);
   if (found == members.end() && !answer.contains("error"))
     found = std::ranges::find(members, "", &EtcdMember::name);

@@ -72,8 +72,7 @@ void judge_gossip(const NodeView& view, Problems& problems) {
     if (clock.stage == gossip::Stage::kNormal ||
         (!clock.self && clock.member == gossip::MemberState::kDead))
       continue;
-    const bool is_out =
-        clock.self && view.cluster != nullptr && clock.stage != gossip::Stage::kSuspect;
+    const bool is_out = clock.self && !view.is_alone() && clock.stage != gossip::Stage::kSuspect;
     problems.push_back({"clock_off", is_out ? Weight::kNotReady : Weight::kWarning,
                         clock_off_text(clock), kMendClock,
                         static_cast<cluster::NodeId>(clock.self ? 0 : clock.id)});
@@ -106,9 +105,9 @@ void judge_tables(const NodeView& view, Problems& problems) {
   judge("locks_full", "locks", &EngineGauges::locks_in_use, "limits.locks_max", limits.locks_max);
   judge("waiters_full", "waiters and shared holders", &EngineGauges::pooled_claims,
         "limits.claims_max", limits.claims_max);
-  const std::int64_t slots =
-      view.cluster == nullptr ? kSlotCount : view.cluster->report().map.count_of(view.node_id());
-  const std::int64_t owners = view.cluster == nullptr ? 1 : std::ssize(view.lcores);
+  const ClusterReport report = view.cluster.report();
+  const std::int64_t slots = report.nodes.empty() ? 0 : report.nodes.front().slots;
+  const std::int64_t owners = view.is_alone() ? 1 : std::ssize(view.lcores);
   if (const std::int64_t share = limits.kept_max * slots / kSlotCount / owners; share != 0)
     judge("kept_full", "kept locks", &EngineGauges::kept, "limits.kept_max", share,
           "find the namespace with `driftlock holders`, and set its total_kept_max");
@@ -156,9 +155,8 @@ Nanoseconds ready_in(const NodeView& view) {
 
 // Locks spread evenly over the slots, and the other nodes are taken to have this one's limits.
 std::optional<Problem> lack_of_room(const PeerView& view) {
-  if (view.cluster == nullptr) return std::nullopt;
   const std::int64_t owners = std::ranges::count_if(
-      view.cluster->report().nodes, [](const auto& node) { return node.alive && node.slots != 0; });
+      view.cluster.report().nodes, [](const auto& node) { return node.alive && node.slots != 0; });
   if (owners < 2) return std::nullopt;
   const std::int64_t needed =
       most_of(view.lcores, &EngineGauges::locks_in_use) * owners / (owners - 1);
@@ -183,8 +181,8 @@ Problems judge_health(const NodeView& view) {
   if (std::string disk = view.disk_trouble(); !disk.empty())
     problems.push_back({"disk", Weight::kNotReady, std::move(disk),
                         "make room in node.state_directory, or mend its disk"});
-  if (now.state != ClockState::kLost && view.cluster != nullptr) {
-    ClusterReport report = view.cluster->report();
+  if (now.state != ClockState::kLost && !view.is_alone()) {
+    ClusterReport report = view.cluster.report();
     report.serving = now.tai.latest < report.serve_until_ns;  // also if the cluster thread hangs
     judge_cluster(report, now, problems);
     judge_etcd_certificate(view.options, problems);
@@ -197,7 +195,7 @@ Problems judge_health(const NodeView& view) {
   judge_agreement(view, problems);
   if (std::optional<Problem> lack = lack_of_room(view.for_peers()))
     problems.push_back(*std::move(lack));
-  if (view.cluster != nullptr && !cluster::lasting_deadlocks(view.cluster->waits()).empty()) {
+  if (!cluster::lasting_deadlocks(view.cluster.waits()).empty()) {
     problems.push_back({"deadlock", Weight::kWarning, "clients wait for each other's locks",
                         "`driftlock holders --waiting` names them; end one"});
   }

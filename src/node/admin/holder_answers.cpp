@@ -92,7 +92,7 @@ json entry_answer(const HoldsView& view, const LockLook& look, const LockLook::E
   for (const LockLook::Holder& holder : holders)
     answer["holders"].push_back(holder_answer(view, look, entry, holder));
   if (answer["mode"] == "semaphore") answer["permits_max"] = entry.permits_max;
-  if (view.cluster != nullptr) answer["node"] = view.node_id();
+  if (!view.is_alone()) answer["node"] = view.node_id();
   return answer;
 }
 
@@ -159,7 +159,7 @@ std::string why_unknown(const NodeAnswers& answers, cluster::NodeId owner) {
 
 void note_unknown_slots(const HoldsView& view, const json& question, const NodeAnswers& answers,
                         const SlotSources& sources, json& joined) {
-  const ClusterReport report = view.cluster != nullptr ? view.cluster->report() : ClusterReport();
+  const ClusterReport report = view.cluster.report();
   const bool is_named = !question.value("key", "").empty();
   const std::uint16_t named = is_named ? slot_named_by(question) : 0;
   std::set<cluster::NodeId> owners;
@@ -168,10 +168,9 @@ void note_unknown_slots(const HoldsView& view, const json& question, const NodeA
       owners.insert(report.map.slots[slot].owner.node);
   }
   for (const cluster::NodeId owner : owners) {
-    note_incomplete(joined,
-                    view.cluster != nullptr
-                        ? why_unknown(answers, owner)
-                        : "holders from before this node's start may not have reclaimed yet");
+    note_incomplete(joined, view.is_alone()
+                                ? "holders from before this node's start may not have reclaimed yet"
+                                : why_unknown(answers, owner));
   }
 }
 
@@ -244,12 +243,9 @@ json holders_part(const HoldsView& view, const json& question) {
     if (entry.waiters != 0) add_forecast(contended, locks.back());
     if (waiting) locks.back()["queue"] = queue_answer(view, look, entry);
   }
-  return {{"next_skip", filter.skip + locks.size()},
-          {"locks", std::move(locks)},
-          {"truncated", look.truncated()},
-          {"deadlocks", deadlocks_answer(look)},
-          {"known_slots", known.to_string()},
-          {"serving", view.cluster == nullptr || view.cluster->report().serving}};
+  return {{"next_skip", filter.skip + locks.size()}, {"locks", std::move(locks)},
+          {"truncated", look.truncated()},           {"deadlocks", deadlocks_answer(look)},
+          {"known_slots", known.to_string()},        {"serving", view.cluster.report().serving}};
 }
 
 json holders_answer(const HoldsView& view, const json& question) {

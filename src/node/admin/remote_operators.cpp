@@ -65,7 +65,7 @@ std::optional<SecretKey> RemoteOperators::find_key(const std::string& identity) 
 std::string RemoteOperators::answer(const std::string& line, const std::string& identity,
                                     const std::string& host) {
   // A node that has just started learns from etcd which keys are revoked.
-  while (view_.cluster != nullptr && !view_.spread.has_caught_up() &&
+  while (!view_.spread.has_caught_up() &&
          std::chrono::steady_clock::now() < opened_at_ + std::chrono::seconds(2))
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   const std::optional<NamedKey> key = key_named_by(*view_.settings.tenants(), identity);
@@ -73,7 +73,7 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
   if (!key) return refuse(asker, line, "this key is no longer accepted");
   const std::string name = "the key " + view_.names.of(key->client.id);
   const bool is_team = key->client.operate == OperatorRight::kNone;
-  if (view_.cluster != nullptr && !view_.spread.has_caught_up()) {
+  if (!view_.spread.has_caught_up()) {
     if (const std::string why = view_.spread.trouble(); !why.empty())
       return refuse(asker, line, why);
     if (is_order(line) || is_team) {

@@ -53,7 +53,7 @@ std::string NodeAnswer::failure() const {
 }
 
 bool is_for_cluster(const PeerView& view, const json& question) {
-  return view.cluster != nullptr && question.value("scope", "") == "cluster";
+  return !view.is_alone() && question.value("scope", "") == "cluster";
 }
 
 NodeAnswers ask_peers(const PeerView& view, json question, cluster::NodeId only) {
@@ -61,7 +61,7 @@ NodeAnswers ask_peers(const PeerView& view, json question, cluster::NodeId only)
   if (question.contains("key")) question["key"] = key_of_name(question.value("key", ""));
   std::string bytes;
   json::to_msgpack(question, bytes);
-  const ClusterReport report = view.cluster->report();
+  const ClusterReport report = view.cluster.report();
   std::vector<PeerDesk::Errand> errands;
   NodeAnswers answers;
   for (const ClusterReport::NodeLine& node : report.nodes) {
@@ -74,7 +74,7 @@ NodeAnswers ask_peers(const PeerView& view, json question, cluster::NodeId only)
     answers.push_back(
         {node.record.id, node.record.name, {{"error", why}, {"reason", "no_answer"}}});
   }
-  const auto heard = view.cluster->desk().ask(PeerTopic::kAdmin, errands);
+  const auto heard = view.cluster.desk().ask(PeerTopic::kAdmin, errands);
   for (NodeAnswer& each : answers) {
     if (json answer = unpack_answer(heard.at(each.node)); answer.is_object())
       each.answer = std::move(answer);
@@ -128,7 +128,7 @@ json problem_answers(const PeerView& view, const Problems& problems, bool has_na
 
 json join_status(const PeerView& view, const json& question, json own) {
   if (!is_for_cluster(view, question)) return own;
-  const ClusterReport report = view.cluster->report();
+  const ClusterReport report = view.cluster.report();
   for (const NodeAnswer& each : gather(view, question, own)) {
     json node{{"node", each.node}, {"name", each.name}, {"slots", report.map.count_of(each.node)}};
     if (!each.ok()) node["unknown"] = each.answer["error"];

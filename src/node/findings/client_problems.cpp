@@ -16,9 +16,8 @@ bool seems_stuck(const ClientFinding& finding) {
 }
 
 std::uint64_t serving_lcores(const NodeView& view) {
-  if (view.cluster == nullptr) return view.lcores.size();
   std::uint64_t lcores = 0;
-  for (const ClusterReport::NodeLine& node : view.cluster->report().nodes) {
+  for (const ClusterReport::NodeLine& node : view.cluster.report().nodes) {
     if (node.slots != 0) lcores += node.record.shards;
   }
   return lcores;

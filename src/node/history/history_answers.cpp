@@ -66,7 +66,7 @@ std::string hold_answer(const HoldsView& view, const Tenants& tenants,
   if (hold.suspensions != 0) answer.add("suspensions", hold.suspensions);
   if (hold.has_grant) answer.add("waited_us", hold.waited_us);
   if (!hold.has_grant) answer.add_raw("may_be_older", "true");
-  if (view.cluster != nullptr) answer.add_list("nodes", whole.nodes);
+  if (!view.is_alone()) answer.add_list("nodes", whole.nodes);
   return answer.finish();
 }
 

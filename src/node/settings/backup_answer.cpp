@@ -20,7 +20,7 @@ using nlohmann::json;
 constexpr const char* kEtcdLacksKept =
     "the nodes are writing their kept locks back to etcd; try again";
 
-// The kept thread may write the file during a read, which then fails.
+// The node may write the file during a read, which then fails.
 Status add_single_node(const NodeView& view, Backup& backup) {
   Result<cluster::KeptContent> content = Error{};
   for (int tries = 0; tries < 20 && !content.ok(); ++tries)
@@ -39,7 +39,7 @@ Status add_etcd(const NodeView& view, std::uint64_t map_version, Backup& backup)
   request.then = {keys.map(), keys.kept()};
   request.page_keys = 256;
   for (bool has_more = true; has_more;) {
-    std::future<cluster::CoordinatorAnswer> asked = view.cluster->ask_etcd(request);
+    std::future<cluster::CoordinatorAnswer> asked = view.cluster.ask_etcd(request);
     if (asked.wait_for(std::chrono::seconds(10)) != std::future_status::ready)
       return Error{"etcd does not answer"};
     const cluster::CoordinatorAnswer answer = asked.get();
@@ -63,7 +63,7 @@ Status add_cluster(const NodeView& view, Backup& backup, json& answer) {
   if (std::string trouble = view.spread.trouble(); !trouble.empty())
     return Error{std::move(trouble)};
   compare_with_peers(view.for_settings());
-  const ClusterReport report = view.cluster->report();
+  const ClusterReport report = view.cluster.report();
   for (const NodeAnswer& each :
        gather(view.for_peers(), {{"command", "backup"}, {"scope", "cluster"}}, backup_part(view))) {
     if (each.answer.value("brings_kept", false)) return Error{kEtcdLacksKept};
@@ -101,7 +101,7 @@ json backup_part(const NodeView& view) {
   SharedSettings own;
   own.change({{"configuration", configuration_of(view.options)}}, 0);
   return {{"sealed", own.seal(view.cluster_keyring.in_use().front().between_nodes)},
-          {"brings_kept", view.cluster->report().brings_kept}};
+          {"brings_kept", view.cluster.report().brings_kept}};
 }
 
 json backup_answer(const NodeView& view) {
@@ -109,7 +109,7 @@ json backup_answer(const NodeView& view) {
   backup.made_unix_ns = unix_now_ns();
   json answer;
   Status added =
-      view.cluster != nullptr ? add_cluster(view, backup, answer) : add_single_node(view, backup);
+      view.is_alone() ? add_single_node(view, backup) : add_cluster(view, backup, answer);
   backup.tokens_end = std::max<std::uint64_t>(view.tokens_end(), 1);
   backup.epoch = std::max(backup.epoch, epoch_around(backup.tokens_end - 1));
   if (added.ok()) added = add_keys(view, backup);

@@ -19,7 +19,7 @@ int stage_on_record(const SettingsView& view, const SecretKey& newest) {
   const std::uint32_t print =
       cluster::fingerprints_of({derive_cluster_keys(newest, newest).between_nodes}).front();
   int stage = static_cast<int>(RotationStage::kSigns);
-  for (const ClusterReport::NodeLine& node : view.cluster->report().nodes) {
+  for (const ClusterReport::NodeLine& node : view.cluster.report().nodes) {
     const std::vector<std::uint32_t>& keys = node.record.keys;
     if (std::ranges::count(keys, print) == 0) return 0;
     if (keys.front() != print) stage = static_cast<int>(RotationStage::kAccepts);
@@ -73,7 +73,7 @@ std::uint32_t old_epoch_for(const SettingsView& view, const NodeAnswers& nodes) 
   for (const NodeAnswer& node : nodes) {
     if (const auto given = node.answer.value("old_epoch", 0U); given != 0) return given;
   }
-  return view.cluster->report().map.highest_epoch();
+  return view.cluster.report().map.highest_epoch();
 }
 
 // Returns the stage that all nodes have reached.
@@ -98,7 +98,7 @@ Result<int> take_step(const SettingsView& view, const NodeAnswers& nodes) {
 }
 
 Result<json> rotate_or_fail(const SettingsView& view, const json& order) {
-  const ClusterReport report = view.cluster->report();
+  const ClusterReport report = view.cluster.report();
   if (const auto stopped = stopped_voters(report); !stopped.empty())
     return Error{"node " + std::to_string(stopped.front()) + " is stopped: start or remove it"};
   const Result<NodeAnswers> nodes = order_all(view, json::object());

@@ -32,8 +32,8 @@ class EtcdCopy {
 
   // Reads the copy if it has changed, and writes it if it lacks something. It waits only briefly.
   void turn() {
-    if (!view_.cluster->report().trusts_etcd) return;
-    has_served_ = has_served_ || view_.cluster->report().serving;
+    if (!view_.cluster.report().trusts_etcd) return;
+    has_served_ = has_served_ || view_.cluster.report().serving;
     for (int requests = 0; requests < 2; ++requests) {
       if (!answer_.valid()) ask();
       if (answer_.wait_for(200ms) != std::future_status::ready) return;
@@ -61,13 +61,13 @@ class EtcdCopy {
   [[nodiscard]] bool is_behind() const {
     const bool has_right_key = content_ && (has_served_ || !content_->entries().empty());
     return unmerged_ == "" && copy_.is_behind(*view_.settings.shared()) &&
-           (has_right_key || view_.cluster->report().serving);
+           (has_right_key || view_.cluster.report().serving);
   }
 
   void ask() {
     const SecretKey key = view_.cluster_keyring.in_use().front().between_nodes;
-    answer_ = view_.cluster->ask_etcd(is_behind() ? copy_.write(*view_.settings.shared(), key)
-                                                  : copy_.read());
+    answer_ = view_.cluster.ask_etcd(is_behind() ? copy_.write(*view_.settings.shared(), key)
+                                                 : copy_.read());
   }
 
   void take(const cluster::CoordinatorAnswer& answer) {
@@ -100,8 +100,8 @@ void fetch_settings(const SettingsView& view, cluster::NodeId node) {
 
 // Returns false if the node has not joined soon.
 bool await_join(const SettingsView& view) {
-  for (int i = 0; i < 25 && !view.cluster->report().serving; ++i) std::this_thread::sleep_for(5ms);
-  return view.cluster->report().serving;
+  for (int i = 0; i < 25 && !view.cluster.report().serving; ++i) std::this_thread::sleep_for(5ms);
+  return view.cluster.report().serving;
 }
 
 }  // namespace
@@ -138,8 +138,8 @@ void SettingsSpread::run(const SettingsView& view, const std::stop_token& stoppi
     const std::optional<std::string> found = etcd.trouble();
     const std::string trouble = found.value_or("");
     if (found && !has_caught_up())
-      view.cluster->stay_out(trouble.empty() ? std::nullopt
-                                             : std::optional(cluster::Note{trouble, true}));
+      view.cluster.stay_out(trouble.empty() ? std::nullopt
+                                            : std::optional(cluster::Note{trouble, true}));
     if (has_caught_up() && !trouble.empty() && trouble != this->trouble())
       log_line(LogLevel::kError, trouble);
     std::unique_lock lock(mutex_);
@@ -149,7 +149,7 @@ void SettingsSpread::run(const SettingsView& view, const std::stop_token& stoppi
     lock.unlock();
     if (found && !has_joined && !await_join(view)) continue;
     if (found) compare_with_peers(view);
-    if (found && !std::exchange(has_joined, true)) view.cluster->hold_back(false);
+    if (found && !std::exchange(has_joined, true)) view.cluster.hold_back(false);
     view.settings.store_again();
     tickets.turn(view);
     lock.lock();
@@ -202,7 +202,7 @@ json SettingsSpread::confirm(const SettingsView& view, const std::string& name) 
       missing.push_back({{"node", each.node}, {"why", each.answer.value("error", "it is slow")}});
     }
   }
-  for (const cluster::NodeId node : stopped_voters(view.cluster->report()))
+  for (const cluster::NodeId node : stopped_voters(view.cluster.report()))
     missing.push_back({{"node", node}, {"why", "it is stopped"}});
   return {{"in_effect_at", reached},
           {"not_yet_at", std::move(missing)},

@@ -20,6 +20,8 @@ struct SettingsView;
 
 class SettingsSpread {
  public:
+  // A node without etcd has nothing to catch up with, and does not start the thread.
+  explicit SettingsSpread(bool has_etcd) : has_caught_up_(!has_etcd) {}
   void start(const SettingsView& view);
   void stop() { thread_ = {}; }
 
@@ -43,7 +45,7 @@ class SettingsSpread {
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable_any woken_;
   bool is_woken_ = false;
-  bool has_caught_up_ = false;
+  bool has_caught_up_;
   std::string trouble_;
   std::shared_ptr<const SharedSettings> in_etcd_;  // as last seen; may be null
   std::jthread thread_;

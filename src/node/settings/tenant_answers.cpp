@@ -22,7 +22,7 @@ json change_settings(const SettingsView& view, const NodeSettings::Decide& decid
       view.settings.change(decide, static_cast<std::uint64_t>(unix_now_ns() / kMicrosecond));
   if (!changes.ok()) return {{"error", changes.error().message}};
   json answer =
-      view.cluster != nullptr ? view.spread.confirm(view, changes->begin()->first) : json::object();
+      view.is_alone() ? json::object() : view.spread.confirm(view, changes->begin()->first);
   if (const std::string trouble = view.settings.disk_trouble(); !trouble.empty())
     answer["warning"] = "this node's disk lacks the change, so a restart may undo it: " + trouble;
   return answer;

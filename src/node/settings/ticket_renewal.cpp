@@ -31,7 +31,7 @@ void pass_slots_on(const SettingsView& view, const ClusterReport& report,
     if (!is_due(slot)) continue;
     const std::uint16_t first = slot;
     while (slot + 1U < kSlotCount && is_due(slot + 1)) ++slot;
-    if (!view.cluster->move(first, slot, to)) return;
+    if (!view.cluster.move(first, slot, to)) return;
   }
 }
 
@@ -53,7 +53,7 @@ bool may_move_for_tickets(const SettingsView& view, const ClusterReport& report)
 void TicketRenewal::turn(const SettingsView& view) {
   const ClusterKeyring::Progress own = view.cluster_keyring.progress();
   if (own.old_epoch == 0) return;
-  const ClusterReport report = view.cluster->report();
+  const ClusterReport report = view.cluster.report();
   const ClockReading now = view.clock.now();
   if (!report.serving || !report.trouble.empty() || now.state == ClockState::kLost) return;
   if (const cluster::SlotSet slots = slots_with_old_tickets(view, report); slots.any()) {

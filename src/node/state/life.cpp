@@ -188,7 +188,7 @@ void Life::judge_past() {
   allow_for_lost_tokens(trace.has_value());
   // The disk may be a snapshot, whose later leases were all granted before this boot.
   if (unconfirmed_ && !written_before_.this_boot) wait_for_unknown_leases(past_.wait_ns - up_ns());
-  if (why_unknown_.empty() || past_.in_cluster) return;
+  if (!waits_for_unknown_past()) return;
   wait_for_unknown_leases(
       std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -up_ns()) : 0));
 }

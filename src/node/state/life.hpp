@@ -52,6 +52,10 @@ class Life {
   // Why the directory was not trusted; empty if it was. On a single node, epoch() and
   // earlier_leases() allow for that.
   [[nodiscard]] const std::string& why_past_unknown() const { return why_unknown_; }
+  // Whether the node waits for that reason. In a cluster, the store and the peers know the past.
+  [[nodiscard]] bool waits_for_unknown_past() const {
+    return !why_unknown_.empty() && !past_.in_cluster;
+  }
   // See cluster::Incarnation and cluster::SingleStart.
   [[nodiscard]] bool may_be_outdated() const { return may_be_outdated_; }
   [[nodiscard]] std::uint32_t epochs_skipped() const { return epochs_skipped_; }

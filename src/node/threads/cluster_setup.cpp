@@ -1,6 +1,6 @@
-// ClusterThread: builds the node's cluster record from its options.
+// EtcdClusterThread: builds the node's cluster record from its options.
 #include "src/node/lcore/engine_access.hpp"
-#include "src/node/threads/cluster_thread.hpp"
+#include "src/node/threads/etcd_cluster_thread.hpp"
 
 namespace driftlock {
 namespace {
@@ -25,7 +25,7 @@ Endpoint told_of(const SocketAddress& socket, const HostAddresses& node) {
   return (socket.is_ipv6() ? HostAddresses{0, node.ipv6} : node).at(0);
 }
 
-cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
+cluster::NodeRecord record_of(const EtcdClusterThread::Parts& parts) {
   const Options& options = parts.options;
   cluster::NodeRecord record = client_record(options, parts.incarnation);
   record.id = static_cast<cluster::NodeId>(options.cluster.node_id);
@@ -47,7 +47,7 @@ cluster::NodeRecord record_of(const ClusterThread::Parts& parts) {
   return record;
 }
 
-cluster::ClusterNodeOptions node_options(const ClusterThread::Parts& parts) {
+cluster::ClusterNodeOptions node_options(const EtcdClusterThread::Parts& parts) {
   const Options::Cluster& options = parts.options.cluster;
   return {.member = member_options(parts.options),
           .keys = keys_between_nodes(parts.keys),
@@ -72,6 +72,12 @@ cluster::NodeRecord client_record(const Options& options, std::uint32_t incarnat
   return record;
 }
 
+cluster::NodeId node_id_of(const Options& options) {
+  return options.cluster.coordinator == "etcd"
+             ? static_cast<cluster::NodeId>(options.cluster.node_id)
+             : 0;
+}
+
 cluster::StoreKeys store_keys(const Options& options) {
   return {"/driftlock/" + options.cluster.name + "/"};
 }
@@ -87,14 +93,15 @@ SocketAddress peer_address(const Options& options) {
   return address.with_port(static_cast<std::uint16_t>(options.cluster.peer_port));
 }
 
-Result<std::unique_ptr<ClusterThread>> ClusterThread::open(const Parts& parts) {
+Result<std::unique_ptr<ClusterThread>> EtcdClusterThread::open(const Parts& parts) {
   Result<EtcdOptions> etcd = etcd_options(parts.options.cluster);
   if (!etcd.ok()) return etcd.error();
-  return std::unique_ptr<ClusterThread>(new ClusterThread(parts, std::move(etcd).value()));
+  return std::unique_ptr<ClusterThread>(new EtcdClusterThread(parts, std::move(etcd).value()));
 }
 
-ClusterThread::ClusterThread(const Parts& parts, EtcdOptions etcd)
-    : parts_(parts),
+EtcdClusterThread::EtcdClusterThread(const Parts& parts, EtcdOptions etcd)
+    : ClusterThread(parts.bell, parts.now, parts.identity.start),
+      parts_(parts),
       etcd_(std::move(etcd)),
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,

@@ -467,7 +467,7 @@ std::vector<prometheus::MetricFamily> collect_metrics(const NodeView& view) {
   write_clock_reference(out, view.clock);
   write_port(out, view);
   if (view.gossip != nullptr) write_gossip(out, view.gossip->report());
-  if (view.cluster != nullptr) write_cluster(out, *view.cluster);
+  if (!view.is_alone()) write_cluster(out, view.cluster);
   const PredictorReport report = view.predictor.report();
   if (report.probing) write_probe(out, report);
   if (report.predicting) {

@@ -1,7 +1,6 @@
-#include "src/node/threads/single_thread.hpp"
+#include "src/node/threads/local_cluster_thread.hpp"
 
 #include <poll.h>
-#include <pthread.h>
 
 #include <chrono>
 #include <fstream>
@@ -16,27 +15,28 @@ namespace driftlock {
 
 using std::chrono::milliseconds;
 
-SingleThread::SingleThread(Parts parts, cluster::SingleStart start)
-    : parts_(std::move(parts)), node_(std::move(start), engines_of(parts_.lcores), *this) {}
+LocalClusterThread::LocalClusterThread(Parts parts, cluster::SingleStart start)
+    : ClusterThread(parts.bell, parts.now, 0),
+      parts_(std::move(parts)),
+      node_(std::move(start), engines_of(parts_.lcores), *this) {}
 
-void SingleThread::start() {
+void LocalClusterThread::start() {
   do {
     turn();
   } while (node_.wait() == Duration::zero());
   cluster::BarrierTask gauges_are_set;
   for (const auto& lcore : parts_.lcores) lcore->shard->ask(gauges_are_set);
-  thread_ = std::jthread([this](const std::stop_token& stopping) {
-    pthread_setname_np(pthread_self(), "cluster");
-    const std::stop_callback wake(stopping, [this] { parts_.bell.ring(); });
-    while (!stopping.stop_requested()) {
-      const std::uint64_t changes_seen = changes();
-      turn();
-      sleep(changes_seen);
-    }
-  });
+  publish();
+  ClusterThread::start();
 }
 
-cluster::Uptime SingleThread::uptime() const {
+// Nobody can take the slots over, so the node has no ownership lease that could lapse.
+void LocalClusterThread::complete(ClusterReport& report) const {
+  report.serving = true;
+  report.trouble = parts_.disk_trouble();
+}
+
+cluster::Uptime LocalClusterThread::uptime() const {
   static const std::uint64_t kBoot = [] {
     std::ifstream file("/proc/sys/kernel/random/boot_id");
     std::string id;
@@ -47,15 +47,16 @@ cluster::Uptime SingleThread::uptime() const {
   return {kBoot, up.tv_sec * kSecond + up.tv_nsec};
 }
 
-void SingleThread::log(const cluster::Note& note) {
+void LocalClusterThread::log(const cluster::Note& note) {
   log_line(LogLevel::kError, note.text);
 }
 
-std::uint64_t SingleThread::changes() const {
+std::uint64_t LocalClusterThread::changes() const {
   return sum_of(parts_.lcores, [](const Lcore& each) { return each.engine->kept().changes(); });
 }
 
-void SingleThread::turn() {
+void LocalClusterThread::turn() {
+  changes_seen_ = changes();
   if (outcome_.valid() && outcome_.wait_for(milliseconds(0)) == std::future_status::ready)
     take_outcome();
   std::optional<cluster::KeptWrite> write = node_.turn();
@@ -69,7 +70,7 @@ void SingleThread::turn() {
   });
 }
 
-void SingleThread::take_outcome() {
+void LocalClusterThread::take_outcome() {
   const Status written = outcome_.get();
   node_.written(written.ok());
   if (std::exchange(has_failed_, !written.ok()) != written.ok()) return;
@@ -78,16 +79,20 @@ void SingleThread::take_outcome() {
 }
 
 // Lcores that do not ring are checked often only while locks are being kept.
-void SingleThread::sleep(std::uint64_t changes_seen) {
+bool LocalClusterThread::rest() {
+  if (stops_) return false;
   UpInstant now{uptime().up_ns};
   for (const UpInstant until = now + node_.wait(); now < until; now = {uptime().up_ns}) {
     const Duration nap =
         !parts_.polls_lcores ? until - now : Duration(milliseconds(now < busy_until_ ? 1 : 20));
     pollfd bell{parts_.bell.descriptor(), POLLIN, 0};
-    if (poll(&bell, 1, static_cast<int>((nap.count() + kMillisecond - 1) / kMillisecond)) > 0)
-      return parts_.bell.reset();
-    if (changes() != changes_seen) return;
+    if (poll(&bell, 1, static_cast<int>((nap.count() + kMillisecond - 1) / kMillisecond)) > 0) {
+      parts_.bell.reset();
+      break;
+    }
+    if (changes() != changes_seen_) break;
   }
+  return true;
 }
 
 }  // namespace driftlock

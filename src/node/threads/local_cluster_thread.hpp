@@ -1,19 +1,15 @@
-// SingleThread: runs a single node's SingleNode with the state directory, the clock and the lcores.
-// It decides nothing. The file of kept locks is written by a thread of its own, so that a disk that
-// hangs delays nothing else. start() and the destructor by the main thread, while the lcores run.
+// LocalClusterThread: the ClusterThread of a single node. It runs a SingleNode with the state
+// directory. The file of kept locks is written by a thread of its own, so that a disk that hangs
+// delays nothing else.
 #pragma once
 
-#include <functional>
-#include <future>
-#include <thread>
-
 #include "src/cluster/single/single_node.hpp"
-#include "src/node/lcore/lcore.hpp"
 #include "src/node/state/life.hpp"
+#include "src/node/threads/cluster_thread.hpp"
 
 namespace driftlock {
 
-class SingleThread final : private cluster::SingleHost {
+class LocalClusterThread final : public ClusterThread, private cluster::SingleHost {
  public:
   struct Parts {
     Life& life;
@@ -22,13 +18,21 @@ class SingleThread final : private cluster::SingleHost {
     bool polls_lcores;  // they do not ring the bell
     std::function<ClockReading()> now;
     std::function<SteadyInstant()> disk_horizon;
+    std::function<std::string()> disk_trouble;
   };
-  SingleThread(Parts parts, cluster::SingleStart start);
+  LocalClusterThread(Parts parts, cluster::SingleStart start);
+  ~LocalClusterThread() override { stop(); }
 
   // If the clock is known, the node serves when this returns.
-  void start();
+  void start() override;
 
  private:
+  [[nodiscard]] cluster::ClusterNode& node() override { return node_.node(); }
+  void turn() override;
+  void complete(ClusterReport& report) const override;
+  [[nodiscard]] bool rest() override;
+  void begin_stop() override { stops_ = true; }
+
   [[nodiscard]] ClockReading now() const override { return parts_.now(); }
   [[nodiscard]] cluster::Uptime uptime() const override;
   void log(const cluster::Note& note) override;
@@ -38,9 +42,7 @@ class SingleThread final : private cluster::SingleHost {
   }
   void remember(const cluster::Remembered& past) override { parts_.life.remember(past); }
 
-  void turn();
   void take_outcome();
-  void sleep(std::uint64_t changes_seen);
   [[nodiscard]] std::uint64_t changes() const;
 
   const Parts parts_;
@@ -49,7 +51,8 @@ class SingleThread final : private cluster::SingleHost {
   std::jthread writer_;
   bool has_failed_ = false;
   UpInstant busy_until_;
-  std::jthread thread_;
+  std::uint64_t changes_seen_ = 0;  // when the turn began
+  bool stops_ = false;
 };
 
 }  // namespace driftlock
