@@ -7,7 +7,8 @@
 // A round: `fanout` peers are taken from a random walk that meets each peer once in a cycle. Each
 // is pinged; its ack brings its own statement made at the time of sending, and others' with their
 // ages. Further pings to the same peer follow at once (exchanges), for a round trip with warm
-// caches. A peer that does not answer is probed through others, then suspected (membership).
+// caches, unless the link is already far more precise than both clocks. A peer that does not answer
+// is probed through others, then suspected (membership).
 #pragma once
 
 #include <cstdint>
@@ -32,7 +33,7 @@ struct GossipOptions {
   std::vector<SecretKey> other_keys;  // also accepted, during a key rotation
   Nanoseconds interval_ns = 250 * kMillisecond;
   std::size_t fanout = 3;
-  std::size_t exchanges = 3;  // with each peer of a round
+  std::size_t exchanges = 3;  // with each peer of a round, at most
   std::size_t indirect = 3;   // peers asked to probe one that does not answer
   Nanoseconds ack_timeout_ns = 100 * kMillisecond;
   std::size_t statements_max = 128;

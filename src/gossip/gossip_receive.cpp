@@ -26,6 +26,16 @@ Rejection decode_under_any(std::span<const std::uint8_t> datagram, const GossipO
   return refusal;
 }
 
+// A further exchange can take no more than the link's half width off a comparison of two clocks.
+// That matters under PTP, where the link is the larger error, and not under NTP.
+bool is_precise_enough(const ClockLink& link, const Message& ack, const LocalNow& now) {
+  constexpr Nanoseconds kNegligible = 8;  // a part of the smaller error
+  if (!link.known() || now.clock.state == ClockState::kLost) return false;
+  const Nanoseconds error_ns =
+      std::min(now.clock.tai.half_width(), Nanoseconds{ack.header.error_ns});
+  return link.at(now.local_ns).half_width() < error_ns / kNegligible;
+}
+
 }  // namespace
 
 const Gossip::LinkEntry* Gossip::find_entry(NodeId id) const {
@@ -165,7 +175,7 @@ bool Gossip::on_ack(const Message& message, const Peer& from, Nanoseconds receiv
       post(begin_message(Type::kProbeAck, from.id, question->for_nonce, now), *asker, now, send);
     }
   }
-  if (question->exchanges_left == 0) {
+  if (question->exchanges_left == 0 || is_precise_enough(entry.link, message, now)) {
     questions_.erase(questions_.begin() + (question - questions_.data()));
   } else {
     --question->exchanges_left;

@@ -430,7 +430,9 @@ std::vector<OptionRow> gossip_rows() {
        "Time between two rounds."},
       {"gossip.fanout", DRIFTLOCK_NUMBER(gossip.fanout, 3, 1, 16), "Peers asked in a round."},
       {"gossip.exchanges", DRIFTLOCK_NUMBER(gossip.exchanges, 3, 1, 16),
-       "Exchanges with each peer in a round. The node uses the exchange with the least delay."},
+       "The most exchanges with each peer in a round. The node uses the exchange with the least "
+       "delay. It stops early if the path adds less than an eighth to the smaller of the two "
+       "clocks' errors."},
       {"gossip.client_error_us", DRIFTLOCK_NUMBER(gossip.client_error_us, 5000, 1, kMillion),
        "Maximum error of clients' clocks. A node that hears too few peers compares its clock "
        "with the median of at least three clients. It suspects its own clock if this error and "

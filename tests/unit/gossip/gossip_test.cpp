@@ -199,7 +199,7 @@ class Talk {
     now.rate = {1.0 - 1e-6, 1.0 + 1e-6};
     now.clock.state = ClockState::kSync;
     now.clock.estimate_ns = now_ns_ + off_ns[node];
-    now.clock.tai = Interval::around(now.clock.estimate_ns, 1'000);
+    now.clock.tai = Interval::around(now.clock.estimate_ns, error_ns[node]);
     now.clock.sigma_ns = 100;
     return now;
   }
@@ -228,6 +228,7 @@ class Talk {
   }
 
   std::array<Nanoseconds, 8> off_ns{};
+  std::vector<Nanoseconds> error_ns = std::vector<Nanoseconds>(8, 1'000);
   std::size_t dead = 99;
   std::size_t cut_off = 99;
   bool keep_all = false;
@@ -242,6 +243,21 @@ class Talk {
   std::deque<Flight> flying_;
   Nanoseconds now_ns_ = 1'000 * kSecond;
 };
+
+std::uint64_t exchanges_in_a_round(Nanoseconds own_error_ns, Nanoseconds peer_error_ns) {
+  Talk talk(2);
+  talk.error_ns = {own_error_ns, peer_error_ns};
+  talk.run(100 * kMillisecond);
+  EXPECT_EQ(talk.node(0).counters().rounds, 1U);
+  return talk.node(0).counters().acks;
+}
+
+TEST(Gossip, ExchangesStopOnlyIfThePathIsNegligibleForBothClocks) {
+  EXPECT_EQ(exchanges_in_a_round(kMillisecond, kMillisecond), 1U);
+  EXPECT_EQ(exchanges_in_a_round(kMillisecond, kMicrosecond), 3U);
+  EXPECT_EQ(exchanges_in_a_round(kMicrosecond, kMillisecond), 3U);
+  EXPECT_EQ(exchanges_in_a_round(100 * kMicrosecond, 100 * kMicrosecond), 3U);
+}
 
 TEST(Gossip, ThreeNodesKnowEachOtherAndTheOneThatIsOff) {
   Talk talk(3);
