@@ -9,8 +9,7 @@
 //  - a request slot's sequence number acts once; repeats get the same answer;
 //  - a lock's tokens rise, also across restarts and owners;
 //  - waiters are served in order of arrival;
-//  - while the clock is LOST, nothing is granted or extended. A lease expires only if the clock
-//    still has a bound, however wide, whose `earliest` is past the lease end;
+//  - while the clock is LOST, nothing is granted or extended, and no lease expires;
 //  - an early grant is a hold like any other: nobody else has the lock until it is given back, or
 //    released, or the node's `earliest` is past its end;
 //  - no lease end is promised past the lease horizon, which the node keeps on disk, so that its

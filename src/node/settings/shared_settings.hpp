@@ -1,5 +1,5 @@
 // SharedSettings: what operators have set for the whole cluster, as named values with versions. A
-// plain value. docs/operators.md, "How changes spread".
+// plain value. docs/admin.md, "How changes spread".
 //
 // Invariant: merge() is commutative, associative and idempotent. So all nodes end with the same
 // settings, whatever copies they see in whatever order, and an old copy undoes nothing.

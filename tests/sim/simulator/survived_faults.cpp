@@ -1,5 +1,5 @@
 // The incidents of a run at the daemon's default settings. --survive has one of those that
-// docs/cluster.md says a cluster survives without losing a lock. --compare has one that may mislead
+// docs/failures.md says a cluster survives without losing a lock. --compare has one that may mislead
 // a safeguard.
 #include <array>
 
