@@ -90,6 +90,9 @@ foreach name, plan : {'chaos_together': ['--seconds', '180'],
     suite: 'chaos', kwargs: alone, timeout: 900)
 endforeach
 
+test('slow_disk', python, args: [files('restart/slow_disk_test.py'), driftlockd, driftlock_exe],
+  env: {'SLOW_DISK': slow_disk.full_path()}, depends: slow_disk, kwargs: long_test, timeout: 300)
+
 test('resume', python, args: [files('failover/resume_test.py'), driftlockd, driftlock_exe],
   env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
   suite: 'integration', priority: 1, timeout: 600)
