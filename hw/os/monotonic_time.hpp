@@ -1,4 +1,4 @@
-// CLOCK_MONOTONIC: for spans within this process. It never steps.
+// The kernel's clocks that never step: for spans within this process.
 #pragma once
 
 #include <ctime>
@@ -15,6 +15,13 @@ namespace driftlock {
   timespec now{};
   clock_gettime(CLOCK_MONOTONIC, &now);
   return Nanoseconds{now.tv_sec} * kSecond + now.tv_nsec;
+}
+
+// The machine's uptime, which counts on through a suspend.
+[[nodiscard]] inline Nanoseconds boottime_ns() {
+  timespec now{};
+  clock_gettime(CLOCK_BOOTTIME, &now);
+  return to_ns(now);
 }
 
 }  // namespace driftlock

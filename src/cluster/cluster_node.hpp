@@ -18,6 +18,7 @@
 #include "src/cluster/kept/kept_loader.hpp"
 #include "src/cluster/member/member.hpp"
 #include "src/cluster/peer_channel.hpp"
+#include "src/cluster/quiet.hpp"
 #include "src/cluster/roster_sender.hpp"
 #include "src/cluster/standby.hpp"
 #include "src/gossip/peer_list.hpp"
@@ -43,6 +44,7 @@ class ClusterHost {
   // this node's. Both are steady times.
   [[nodiscard]] virtual Nanoseconds disk_horizon() const = 0;
   virtual void remember(const Remembered& /*past*/, Nanoseconds /*horizon_of_peers_ns*/) {}
+  [[nodiscard]] virtual QuietKinds quiet_kinds() const { return 0; }
   // The gossip of clocks.
   [[nodiscard]] virtual ClockVerdict judge_clock(bool /*owns_slots*/) { return {}; }
   virtual void gossip_with(const PeerList& /*peers*/) {}
@@ -131,6 +133,7 @@ class ClusterNode {
   }
   [[nodiscard]] std::vector<std::uint8_t> dated(PeerMessage message) const {
     message.brings_kept = kept_writer_.is_bringing();
+    message.quiet = host_.quiet_kinds();
     return write(message_times_.as_written(message), member_.time().stamp());
   }
   [[nodiscard]] bool loads_slots_of(const MoveOrder& order) const;

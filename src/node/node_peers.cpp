@@ -30,6 +30,18 @@ class TicketKeysChange final : public EngineTask {
   EngineOptions chosen_;
 };
 
+// Lets the cluster thread tell the peers if this node's records of one kind are quiet.
+CopyJob watch_quiet(ClusterThread& cluster, cluster::Copied kind,
+                    std::function<std::uint64_t()> version) {
+  const auto look = [&cluster, kind, version = std::move(version),
+                     quiet = cluster::OwnQuiet()]() mutable {
+    const UpInstant now{boottime_ns()};
+    cluster.state_quiet(kind, quiet.look(version(), now));
+    return std::vector<PeerDesk::Errand>();
+  };
+  return {.interval = {}, .turn = look, .take = nullptr};
+}
+
 }  // namespace
 
 // The lcores go first, because the node's record in etcd tells the others that the step is taken.
@@ -180,7 +192,11 @@ void Node::start_exchanges() {
   spread_.start(view().for_settings());
   std::vector<CopyJob> jobs{
       history_->copy_job(*cluster_),
-      {.turn = WaitWatch(lcores_, *cluster_, view().node_id()), .take = nullptr}};
+      {.turn = WaitWatch(lcores_, *cluster_, view().node_id()), .take = nullptr},
+      watch_quiet(*cluster_, cluster::Copied::kHistory, [this] { return history_->last_change(); }),
+      watch_quiet(*cluster_, cluster::Copied::kRuns,
+                  [this] { return predictor_->last_run_change(); }),
+      watch_quiet(*cluster_, cluster::Copied::kSettings, [this] { return agreement_.version(); })};
   if (predictor_->report().predicting) jobs.push_back(copy_runs(*predictor_, *cluster_));
   copies_.emplace(cluster_->desk(), jobs);
 }

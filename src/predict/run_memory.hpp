@@ -56,6 +56,7 @@ class RunMemory {
   };
   // Changes are numbered from 1. Returns the first `count_max` after the change `after`.
   [[nodiscard]] Changes changes(std::uint64_t after, std::size_t count_max) const;
+  [[nodiscard]] std::uint64_t last_change() const { return last_change_; }
   [[nodiscard]] std::size_t size() const { return by_change_.size(); }
 
  private:

@@ -22,7 +22,6 @@ struct PeerState {
   Nanoseconds got_horizon_ns = kLongAgo;
   Nanoseconds got_lead_ns = 0;  // the part of that promise beyond the usual term; see watchers.hpp
   Nanoseconds asks_by_ns = kLongAgo;     // `latest` by which the peer's next question should arrive
-  bool asks_seldom = false;              // its last question had a lead
   Nanoseconds vouched_at_ns = kLongAgo;  // by the peer for this node: `earliest` at the question
   Nanoseconds vouched_horizon_ns = kLongAgo;
   bool heard = false;  // since this node's start, or its first renewal after a lapse

@@ -180,8 +180,8 @@ void Promises::received(const PeerMessage& message) {
 void Promises::expect_next_question(PeerState& peer, const PeerMessage& question,
                                     const ClockReading& now) const {
   if (now.state == ClockState::kLost) return;
-  peer.asks_seldom = (question.sequence & Question::kWithLead) != 0;
-  const Nanoseconds lead_ns = peer.asks_seldom ? promise_lead(peers_, options_) : 0;
+  const bool has_lead = (question.sequence & Question::kWithLead) != 0;
+  const Nanoseconds lead_ns = has_lead ? promise_lead(peers_, options_) : 0;
   peer.asks_by_ns = std::max(peer.asks_by_ns, now.tai.latest + lead_ns + options_.renew_ns * 5 / 4);
 }
 

@@ -8,6 +8,7 @@ namespace driftlock::cluster {
 namespace {
 
 enum PeerFlag : std::uint8_t { kClockWasSet = 1, kRetires = 2, kBringsKept = 4 };
+constexpr unsigned kQuietShift = 3;  // the bits above those flags
 
 using wire::PeerRecord;
 
@@ -48,8 +49,9 @@ std::vector<std::uint8_t> write(const PeerMessage& message, const ClockReading& 
   record.vouched_at_ns = message.vouched.vouched_at_ns;
   record.vouched_horizon_ns = message.vouched.horizon_ns;
   record.renewed_at_ns = message.renewed_at_ns;
-  record.flags = (message.clock_was_set ? kClockWasSet : 0) | (message.retires ? kRetires : 0) |
-                 (message.brings_kept ? kBringsKept : 0);
+  record.flags = static_cast<std::uint8_t>(
+      (message.clock_was_set ? kClockWasSet : 0) | (message.retires ? kRetires : 0) |
+      (message.brings_kept ? kBringsKept : 0) | message.quiet << kQuietShift);
   record.mark = message.mark;
   record.repeated_mark = message.repeated_mark;
   wire::store(wire::record(out.data(), 0), record);
@@ -106,6 +108,7 @@ std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datag
   message.clock_was_set = (record.flags & kClockWasSet) != 0;
   message.retires = (record.flags & kRetires) != 0;
   message.brings_kept = (record.flags & kBringsKept) != 0;
+  message.quiet = record.flags >> kQuietShift;
   message.mark = record.mark;
   message.repeated_mark = record.repeated_mark;
   return message;

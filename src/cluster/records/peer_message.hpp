@@ -53,6 +53,7 @@ struct PeerMessage {
   std::optional<std::int64_t> confirmed_revision{};
   bool retires = false;      // kPromise: this incarnation will never take slots over
   bool brings_kept = false;  // the sender has kept locks that the coordinator lacks
+  std::uint8_t quiet = 0;    // QuietKinds; see src/cluster/quiet.hpp
   // See MessageTimes. A mark of 0: the sender's release has none.
   bool clock_was_set = false;
   std::uint64_t mark = 0;

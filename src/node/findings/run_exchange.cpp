@@ -1,9 +1,6 @@
 #include "src/node/findings/run_exchange.hpp"
 
-#include <chrono>
 #include <cstring>
-
-#include "src/node/threads/copy_pace.hpp"
 
 namespace driftlock {
 namespace {
@@ -42,7 +39,7 @@ CopyJob copy_runs(PredictorThread& predictor, const ClusterThread& cluster) {
     std::uint64_t start = 0;  // of the other node: it numbers its changes anew at each start
     std::uint64_t last_change = 0;
     bool is_asked = false;
-    CopyPace pace;
+    cluster::CopyPace pace;
   };
   const auto all = std::make_shared<std::map<cluster::NodeId, Copied>>();
   const auto ask = [all, &cluster] {
@@ -50,10 +47,11 @@ CopyJob copy_runs(PredictorThread& predictor, const ClusterThread& cluster) {
     std::vector<PeerDesk::Errand> errands;
     for (const ClusterReport::NodeLine& node : report.nodes) {
       Copied& copied = (*all)[node.record.id];
-      if (node.record.id == report.self || !node.alive ||
-          !copied.pace.is_due(node.is_watched, std::chrono::steady_clock::now()) ||
+      const cluster::QuietPeriod& period = node.quiet_of(cluster::Copied::kRuns);
+      if (node.record.id == report.self || !node.alive || copied.pace.is_complete(period) ||
           std::exchange(copied.is_asked, true))
         continue;
+      copied.pace.asked(period);
       if (std::exchange(copied.start, node.record.start) != node.record.start)
         copied.last_change = 0;
       errands.push_back(
@@ -66,7 +64,7 @@ CopyJob copy_runs(PredictorThread& predictor, const ClusterThread& cluster) {
     const std::optional<RunsHead> head = RunsHead::in(answer);
     if (!head) return;
     (*all)[node].last_change = head->last_change;
-    (*all)[node].pace.answered(head->last_change, std::chrono::steady_clock::now());
+    (*all)[node].pace.answered(head->last_change);
     std::vector<RunRecord> records;
     for (std::size_t at = sizeof(RunsHead); at + sizeof(RunRecord) <= answer.size();
          at += sizeof(RunRecord)) {

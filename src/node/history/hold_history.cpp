@@ -112,6 +112,12 @@ void HoldHistory::catch_up() {
   read_trails();
 }
 
+std::uint64_t HoldHistory::last_change() {
+  const std::lock_guard held(mutex_);
+  read_trails();
+  return own_.last_change();
+}
+
 void HoldHistory::read_trails() {
   const Nanoseconds before_ns = read_at_.earliest;
   if (const ClockReading now = setup_.now(); now.state != ClockState::kLost) {
@@ -242,7 +248,12 @@ std::vector<PeerDesk::Errand> HoldHistory::follow_peers(const ClusterReport& rep
     if (copy == copies_.end())
       copy = copies_.emplace(copies_.end(), node.record.id, node.record.start, setup_.holds_max);
     copy->gone_ns = kNever;
-    if (!copy->pace.is_due(node.is_watched, std::chrono::steady_clock::now())) continue;
+    const cluster::QuietPeriod& period = node.quiet_of(cluster::Copied::kHistory);
+    if (copy->pace.is_complete(period)) {
+      copy->book.set_known_until(period.through.ns);
+      continue;
+    }
+    copy->pace.asked(period);
     errands.push_back(
         {copy->node, node.alive, cluster::Writer().put(copy->start).put(copy->last_change).take()});
   }
@@ -268,7 +279,7 @@ void HoldHistory::take_copy(cluster::NodeId node, const std::string& bytes) {
     if (changes.empty() || copy.node != node || copy.start != changes.front().start) continue;
     copy.book.copy(changes.front());
     copy.last_change = changes.front().last_change;
-    copy.pace.answered(copy.last_change, std::chrono::steady_clock::now());
+    copy.pace.answered(copy.last_change);
     for (const HoldRecord& hold : changes.front().holds) own_.inherit(hold);
   }
 }

@@ -15,7 +15,6 @@
 #include "src/node/history/trail_reader.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 #include "src/node/threads/copy_loop.hpp"
-#include "src/node/threads/copy_pace.hpp"
 
 namespace driftlock {
 
@@ -41,6 +40,8 @@ class HoldHistory {
   [[nodiscard]] CopyJob copy_job(const ClusterThread& cluster);
   // Reads what the lcores have noted until now.
   void catch_up();
+  // Catches up, and returns a number that rises with each change of this node's records.
+  [[nodiscard]] std::uint64_t last_change();
   // Gives a hold from the lock table its recorded beginning. False if there is no record of it.
   bool complete(HoldRecord& hold) const;
   // When a hold began at another node; kNever if it began here, or is not recorded.
@@ -61,7 +62,7 @@ class HoldHistory {
     const std::uint64_t start;
     HoldBook book;
     std::uint64_t last_change = 0;
-    CopyPace pace;
+    cluster::CopyPace pace;
     Nanoseconds gone_ns = kNever;  // that incarnation has granted nothing since
     bool is_whole = false;         // it has ended in order, and nothing is missing at the end
   };

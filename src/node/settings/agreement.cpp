@@ -71,16 +71,27 @@ std::string digest_of_rules(const std::string& rules) {
 
 }  // namespace
 
-Agreement::Digests Agreement::digests() const {
-  const std::lock_guard held(mutex_);
+void Agreement::refresh() const {
   if (const auto tenants = settings_.tenants(); std::exchange(digested_, tenants) != tenants) {
     digests_ = {{"auth.keys_file", digest_of_keys(*settings_.file_keys())},
                 {"namespaces.rules", digest_of_rules(options_.namespaces.rules)},
                 {"limits.kept_max", std::to_string(options_.limits.kept_max)},
                 {"metrics.show_locks", options_.metrics.show_locks ? "true" : "false"},
                 {kShared, digest_text(settings_.shared()->encode())}};
+    ++version_;
   }
+}
+
+Agreement::Digests Agreement::digests() const {
+  const std::lock_guard held(mutex_);
+  refresh();
   return digests_;
+}
+
+std::uint64_t Agreement::version() const {
+  const std::lock_guard held(mutex_);
+  refresh();
+  return version_;
 }
 
 void Agreement::compare(const std::map<cluster::NodeId, Digests>& others) {

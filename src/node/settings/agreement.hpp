@@ -23,18 +23,23 @@ class Agreement {
       : options_(options), settings_(settings) {}
 
   [[nodiscard]] Digests digests() const;
+  // Rises whenever the digests may have changed.
+  [[nodiscard]] std::uint64_t version() const;
   // `others`: of the nodes that have answered.
   void compare(const std::map<cluster::NodeId, Digests>& others);
   // The options in which each node differed from this one at the last comparison.
   [[nodiscard]] Differences differences() const;
 
  private:
+  void refresh() const;
+
   const Options& options_;
   const NodeSettings& settings_;
   mutable std::mutex mutex_;  // guards what follows
   // The last digests, and the settings for which they were made.
   mutable std::shared_ptr<const Tenants> digested_;
   mutable Digests digests_;
+  mutable std::uint64_t version_ = 0;
   Differences differences_;
   // Since when a node's shared settings have differed. A change needs a moment to spread.
   std::map<cluster::NodeId, std::chrono::steady_clock::time_point> apart_since_;

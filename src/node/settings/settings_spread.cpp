@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "src/node/admin/cluster_problems.hpp"
 #include "src/node/admin/whole_cluster.hpp"
@@ -98,6 +99,31 @@ void fetch_settings(const SettingsView& view, cluster::NodeId node) {
   }
 }
 
+// Compares the settings with the peers', unless all agreed last time and none can have changed.
+class Comparisons {
+ public:
+  void turn(const SettingsView& view) {
+    State state{view.agreement.version(), {}};
+    bool are_quiet = true;
+    const ClusterReport report = view.cluster.report();
+    for (const ClusterReport::NodeLine& node : report.nodes | std::views::drop(1)) {
+      const std::uint64_t period = node.quiet_of(cluster::Copied::kSettings).number;
+      state.periods[node.record.id] = period;
+      are_quiet = are_quiet && period != 0;
+    }
+    if (are_quiet && state == agreed_) return;
+    agreed_ = compare_with_peers(view) ? std::optional(std::move(state)) : std::nullopt;
+  }
+
+ private:
+  struct State {
+    std::uint64_t own_version = 0;
+    std::map<cluster::NodeId, std::uint64_t> periods;
+    friend bool operator==(const State&, const State&) = default;
+  };
+  std::optional<State> agreed_;
+};
+
 // Returns false if the node has not joined soon.
 bool await_join(const SettingsView& view) {
   for (int i = 0; i < 25 && !view.cluster.report().serving; ++i) std::this_thread::sleep_for(5ms);
@@ -106,9 +132,10 @@ bool await_join(const SettingsView& view) {
 
 }  // namespace
 
-void compare_with_peers(const SettingsView& view) {
+bool compare_with_peers(const SettingsView& view) {
   std::map<cluster::NodeId, Agreement::Digests> others;
-  for (const NodeAnswer& each : ask_peers(view, {{"command", "digests"}})) {
+  const NodeAnswers answers = ask_peers(view, {{"command", "digests"}});
+  for (const NodeAnswer& each : answers) {
     for (const auto& [option, digest] : each.answer.items()) {
       if (each.ok() && digest.is_string()) others[each.node][option] = digest.get<std::string>();
     }
@@ -119,6 +146,8 @@ void compare_with_peers(const SettingsView& view) {
       fetch_settings(view, node);
   }
   view.agreement.compare(others);
+  return std::ranges::count(others | std::views::values, view.agreement.digests()) ==
+         std::ssize(answers);
 }
 
 void SettingsSpread::start(const SettingsView& node) {
@@ -130,6 +159,7 @@ void SettingsSpread::start(const SettingsView& node) {
 
 void SettingsSpread::run(const SettingsView& view, const std::stop_token& stopping) {
   EtcdCopy etcd(view);
+  Comparisons comparisons;
   TicketRenewal tickets;
   bool has_joined = false;
   // After a start, the turns follow each other quickly until the peers are known.
@@ -148,7 +178,7 @@ void SettingsSpread::run(const SettingsView& view, const std::stop_token& stoppi
     has_caught_up_ = has_caught_up_ || found == "";
     lock.unlock();
     if (found && !has_joined && !await_join(view)) continue;
-    if (found) compare_with_peers(view);
+    if (found) comparisons.turn(view);
     if (found && !std::exchange(has_joined, true)) view.cluster.hold_back(false);
     view.settings.store_again();
     tickets.turn(view);

@@ -51,7 +51,8 @@ class SettingsSpread {
   std::jthread thread_;
 };
 
-// Takes over the other nodes' shared settings, and updates the Agreement.
-void compare_with_peers(const SettingsView& view);
+// Takes over the other nodes' shared settings, and updates the Agreement. Returns whether all nodes
+// have answered, and have this node's settings.
+bool compare_with_peers(const SettingsView& view);
 
 }  // namespace driftlock

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "src/cluster/member/member.hpp"
+#include "src/cluster/quiet.hpp"
 #include "src/node/etcd/etcd_members.hpp"
 #include "src/node/etcd/etcd_space.hpp"
 
@@ -21,7 +22,11 @@ struct ClusterReport {
     bool answers = true;               // the peer answers this node's datagrams
     Nanoseconds heard_at_ns = kNever;  // the peer's last datagram, by the clock's `latest`
     bool is_unbound = false;  // the peer was heard, but one of the two lacks the other's record
-    bool is_watched = true;   // by this node; see src/cluster/member/watchers.hpp
+    cluster::QuietPeriods quiet{};
+
+    [[nodiscard]] const cluster::QuietPeriod& quiet_of(cluster::Copied kind) const {
+      return quiet[std::to_underlying(kind)];
+    }
   };
   cluster::NodeId self = 0;
   bool serving = false;

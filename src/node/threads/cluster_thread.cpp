@@ -86,8 +86,7 @@ void ClusterThread::publish() {
     report_.nodes.push_back(
         {later_by(peer.record, jumped_ns), slots_[id], cluster::seems_alive(peer, time),
          peer.lapsed || time.estimate_ns < saturating_add(peer.got_end_ns, kSecond),
-         after_setting(peer.heard_at_ns, jumped_ns), peer.heard && peer.heard_at_ns == kLongAgo,
-         !peer.asks_seldom});
+         after_setting(peer.heard_at_ns, jumped_ns), peer.heard && peer.heard_at_ns == kLongAgo});
   }
   complete(report_);
 }
@@ -137,6 +136,14 @@ std::future<cluster::CoordinatorAnswer> ClusterThread::ask_etcd(
 void ClusterThread::take_waits(std::span<const std::uint8_t> datagram) {
   const std::lock_guard held(mutex_);
   peer_waits_.take(datagram, now_().tai.middle());
+}
+
+cluster::QuietKinds ClusterThread::quiet_at(UpInstant now) const {
+  unsigned kinds = 0;
+  for (std::size_t kind = 0; kind < quiet_until_.size(); ++kind) {
+    if (now <= quiet_until_[kind].load()) kinds |= 1U << kind;
+  }
+  return static_cast<cluster::QuietKinds>(kinds);
 }
 
 void ClusterThread::share_waits(const cluster::WaitList& own) {

@@ -61,6 +61,10 @@ class ClusterThread {
       cluster::CoordinatorRequest request);
   void share_waits(const cluster::WaitList& own);
   [[nodiscard]] cluster::WaitList waits() const;  // that the nodes have shared
+  // See cluster::OwnQuiet.
+  void state_quiet(cluster::Copied kind, UpInstant until) {
+    quiet_until_[std::to_underlying(kind)] = until;
+  }
   // False if there is no such node.
   [[nodiscard]] bool move(std::uint16_t first_slot, std::uint16_t last_slot, cluster::NodeId to);
 
@@ -72,6 +76,7 @@ class ClusterThread {
   void post(std::function<void()> command);
   void publish();
   void take_waits(std::span<const std::uint8_t> datagram);
+  [[nodiscard]] cluster::QuietKinds quiet_at(UpInstant now) const;
 
  private:
   // The thread calls these.
@@ -88,6 +93,7 @@ class ClusterThread {
   const Bell& bell_;
   const std::function<ClockReading()> now_;
   PeerDesk desk_;
+  std::array<std::atomic<UpInstant>, cluster::kCopiedKinds> quiet_until_{};
   std::pair<std::uint64_t, Nanoseconds> published_map_;  // its changes, and the clock's steps
   std::map<cluster::NodeId, std::uint32_t> slots_;       // of each node in that map
 

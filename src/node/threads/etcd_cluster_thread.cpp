@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "hw/os/monotonic_time.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -29,6 +30,11 @@ void EtcdClusterThread::complete(ClusterReport& report) const {
   report.etcd_warning = etcd_warning_;
   report.etcd_members = etcd_.members();
   report.arrivals = arrivals_;
+  const TaiInstant time{now().tai.middle()};
+  for (ClusterReport::NodeLine& line : report.nodes) {
+    if (const auto peer = quiet_.find(line.record.id); peer != quiet_.end())
+      line.quiet = peer->second.at(time);
+  }
 }
 
 // The log follows the report, so that `status` and `doctor` know whatever the log says.
@@ -78,7 +84,9 @@ void EtcdClusterThread::listen() {
     if (!is_bound && arrival != cluster::Arrival::kUnbound) continue;
     if (const auto part = cluster::read_inquiry_part(datagram, node_.member().self().id))
       take_inquiry(*part, is_bound, from);
-    if (is_bound) take_waits(datagram);
+    if (!is_bound) continue;
+    take_waits(datagram);
+    take_quiet(datagram);
   }
 }
 
@@ -88,6 +96,15 @@ void EtcdClusterThread::take_inquiry(const cluster::InquiryPart& part, bool is_b
   if (!is_bound && !PeerDesk::bears_replay(part)) return;
   if (!part.is_answer) unbound_at_[part.peer] = is_bound ? std::nullopt : std::optional(from);
   desk().received(part);
+}
+
+void EtcdClusterThread::take_quiet(std::span<const std::uint8_t> datagram) {
+  const auto message = cluster::read_peer_message(datagram, node_.member().self().id);
+  if (!message) return;
+  const auto header = wire::load<wire::Header>(datagram.data());
+  const bool is_dated = header.error_ns != wire::kUnknownError && !message->clock_was_set;
+  quiet_[message->from].heard(is_dated ? message->quiet : 0,
+                              TaiInstant{header.time_ns} - Duration(header.error_ns));
 }
 
 // If a node's record does not say which keys it has, this is the only sign of a wrong one.
@@ -104,9 +121,7 @@ void EtcdClusterThread::suspect_key(const Endpoint& from) {
 }
 
 Nanoseconds EtcdClusterThread::uptime() const {
-  timespec up{};
-  clock_gettime(CLOCK_BOOTTIME, &up);
-  return up.tv_sec * kSecond + up.tv_nsec;
+  return boottime_ns();
 }
 
 void EtcdClusterThread::send(const Endpoint& to, std::vector<std::uint8_t> datagram) {

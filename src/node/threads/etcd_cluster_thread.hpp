@@ -73,12 +73,14 @@ class EtcdClusterThread final : public ClusterThread, private cluster::ClusterHo
     horizon_of_peers_ns_.store(horizon_of_peers_ns, std::memory_order_relaxed);
     parts_.remember(past);
   }
+  [[nodiscard]] cluster::QuietKinds quiet_kinds() const override { return quiet_at({uptime()}); }
   [[nodiscard]] ClockVerdict judge_clock(bool owns_slots) override;
   void gossip_with(const PeerList& peers) override;
 
   void take_answers();
   void listen();
   void take_inquiry(const cluster::InquiryPart& part, bool is_bound, const Endpoint& from);
+  void take_quiet(std::span<const std::uint8_t> datagram);
   void suspect_key(const Endpoint& from);
   [[nodiscard]] std::uint64_t news() const;
 
@@ -88,6 +90,7 @@ class EtcdClusterThread final : public ClusterThread, private cluster::ClusterHo
   std::uint64_t news_seen_ = 0;  // when the turn began
   // The addresses of unbound nodes that have asked: a record would have a former one.
   std::map<cluster::NodeId, std::optional<Endpoint>> unbound_at_;
+  std::map<cluster::NodeId, cluster::PeerQuiet> quiet_;
   Nanoseconds suspected_at_ns_ = kLongAgo;
   std::array<std::uint64_t, 4> arrivals_{};
   std::string etcd_warning_;

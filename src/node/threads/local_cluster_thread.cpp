@@ -6,6 +6,7 @@
 #include <fstream>
 #include <utility>
 
+#include "hw/os/monotonic_time.hpp"
 #include "src/base/text_hash.hpp"
 #include "src/node/lcore/engine_access.hpp"
 #include "src/node/log/log.hpp"
@@ -42,9 +43,7 @@ cluster::Uptime LocalClusterThread::uptime() const {
     std::string id;
     return file >> id ? TextHash().add(id).value() : 0;
   }();
-  timespec up{};
-  clock_gettime(CLOCK_BOOTTIME, &up);
-  return {kBoot, up.tv_sec * kSecond + up.tv_nsec};
+  return {kBoot, boottime_ns()};
 }
 
 void LocalClusterThread::log(const cluster::Note& note) {

@@ -125,6 +125,11 @@ RunMemory::Changes PredictorThread::runs_since(std::uint64_t change, std::size_t
   return predictor_ ? predictor_->runs().changes(change, count_max) : RunMemory::Changes{};
 }
 
+std::uint64_t PredictorThread::last_run_change() const {
+  const std::lock_guard lock(runs_mutex_);
+  return predictor_ ? predictor_->runs().last_change() : 0;
+}
+
 void PredictorThread::remember_runs(std::span<const RunRecord> records) {
   if (!predictor_) return;
   const std::lock_guard lock(runs_mutex_);

@@ -66,6 +66,7 @@ class PredictorThread {
   [[nodiscard]] bool set_mode(PredictionMode mode);
   // The memory of earlier runs, for and from the other nodes.
   [[nodiscard]] RunMemory::Changes runs_since(std::uint64_t change, std::size_t count_max) const;
+  [[nodiscard]] std::uint64_t last_run_change() const;
   void remember_runs(std::span<const RunRecord> records);
 
  private:

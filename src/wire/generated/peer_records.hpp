@@ -30,7 +30,8 @@ struct [[gnu::packed, gnu::may_alias]] PeerRecord {
   std::uint16_t from = 0;
   std::uint16_t to = 0;
   // bit 0: the sender's clock was recently set; bit 1, in operation 2: the promise never expires;
-  // bit 2: the sender has kept locks that etcd lacks
+  // bit 2: the sender has kept locks that etcd lacks; bits 3, 4 and 5: the sender's history, its
+  // records of runs, and its settings did not change between 3 s and 0.2 s before this message
   std::uint8_t flags = 0;
   std::array<std::uint8_t, 1> reserved_7{};
   // the incarnation of the node that asks

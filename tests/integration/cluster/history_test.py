@@ -8,6 +8,7 @@ import json
 import os
 import random
 import signal
+import socket
 import threading
 import time
 
@@ -125,6 +126,37 @@ def case_survives_the_end_of_all_nodes(service):
             assert any(meets(gap, answer, hold.asked, hold.released) for gap in gaps), (hold, gaps)
     assert len(holds) / 2 < len(told) <= len(holds) and {gap["node"] for gap in gaps} == {1, 2, 3}, (len(told), gaps)
     print(f"{len(holds)} holds: {len(told)} exact, the others in a gap")
+
+
+def nodes_ask_each_other(seconds):
+    """Whether a question between nodes (kind 6, operation 13) crosses the loopback in that time."""
+    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as tap:
+        tap.bind(("lo", 0x800))
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            packet = tap.recv(2000)
+            if packet[9] == socket.IPPROTO_UDP and packet[33:34] + packet[76:77] == b"\6\15":
+                return True
+    return False
+
+
+def case_quiet_nodes_are_not_asked(service):
+    service.start_etcd()
+    service.three_nodes()
+    client = service.client(term=15)
+    until("no node asks another", lambda: not nodes_ask_each_other(2.5), 90)
+    name = next(name for name in map("job{}".format, itertools.count())
+                if service.ask(1, "cluster", "where", name)["node"] == 3)
+    with client.lock(name, wait=30) as lock:
+        token = lock.token
+        assert nodes_ask_each_other(30)
+    until("no node asks another again", lambda: not nodes_ask_each_other(2.5), 90)
+    last_asked_ns = time.time_ns() - 2_500_000_000
+    service.fail_over(3)
+    answer = history(service, 1)
+    assert [(each["token"], each["state"]) for each in answer["holds"]] == [(token, "released")], answer
+    gap, = (each for each in answer["gaps"] if each["cause"] == "silent")
+    assert gap["earliest_ns"] - answer["tai_offset_ns"] > last_asked_ns, "the copy counts as complete without questions"
 
 
 def case_one_node_remembers(service):

@@ -15,6 +15,7 @@
 #include <atomic>
 #include <memory>
 
+#include "hw/os/monotonic_time.hpp"
 #include "src/api/driftlock.h"
 #include "tools/bench/peers/locker.hpp"
 #include "tools/bench/rig.hpp"
@@ -23,12 +24,6 @@ namespace driftlock::bench {
 namespace {
 
 constexpr Nanoseconds kRoundNs = 500 * kMillisecond;
-
-Nanoseconds boottime_ns() {
-  timespec now{};
-  clock_gettime(CLOCK_BOOTTIME, &now);
-  return now.tv_sec * kSecond + now.tv_nsec;
-}
 
 Locker postgresql_locker(std::uint16_t tcp_port, const std::string& name) {
   const std::string where = "host=127.0.0.1 user=postgres port=" + std::to_string(tcp_port);
