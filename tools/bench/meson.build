@@ -15,6 +15,8 @@ endif
 
 # `report` runs them; docs/performance.md says what the figures mean.
 bench_in_memory = executable('bench_in_memory', 'in_memory.cpp', 'other_servers.cpp',
+  # GCC 16 guesses a wrong class for the memory resource, and takes that class's fields for uninitialized.
+  cpp_args: cpp.get_id() == 'gcc' ? '-Wno-maybe-uninitialized' : [],
   include_directories: root_include, dependencies: [bench_load_dep, hw_dep, methods_dep, benchmark_dep, xxhash_dep])
 
 bench_clock_read = executable('bench_clock_read', 'clock_read.cpp',
