@@ -48,6 +48,11 @@ if get_option('debug')
   add_project_arguments('-g1', language: 'cpp')
 endif
 
+# See tools/build-release. Code that the training does not reach is optimized as without a profile.
+if get_option('b_pgo') == 'use'
+  add_project_arguments('-fprofile-partial-training', '-Wno-missing-profile', language: ['c', 'cpp'])
+endif
+
 if get_option('fuzz')
   # Coverage for libFuzzer in every object; its main is linked to the targets alone.
   if cpp.get_id() != 'clang' or get_option('b_sanitize') == 'none'
@@ -85,6 +90,8 @@ if with_daemon
 endif
 if with_tests
   subdir('tests')
+elif get_option('b_pgo') == 'generate'
+  subdir('tests/budget')
 endif
 
 summary({'client': with_client, 'daemon': with_daemon, 'dpdk': with_dpdk, 'bpf': with_bpf,

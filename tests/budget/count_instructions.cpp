@@ -1,5 +1,6 @@
-// Runs one path for check.py, and prints how many pairs of acquire and release it has counted.
-// usage: count_instructions PATH
+// Runs one path, and prints how many pairs of acquire and release it has counted. check.py counts
+// its instructions, and tools/build-release trains the compiler with it. Without PATH it lists the
+// paths. usage: count_instructions [PATH]
 #include <condition_variable>
 #include <cstdio>
 #include <deque>
@@ -111,8 +112,9 @@ void call_pipelined(Client& client, Operations& operations) {
   }
 }
 
-std::size_t call_pairs(void (*call)(Client&, Operations&)) {
+std::size_t call_pairs(void (*call)(Client&, Operations&), bool encrypts = false) {
   ClientOptions options;
+  options.session.encrypt = encrypts;
   options.session.client_id = 1;
   options.session.client_key = bench::kClientKey;
   options.session.fresh_random = [bits = std::uint64_t{0}]() mutable { return ++bits; };
@@ -128,7 +130,7 @@ std::size_t call_pairs(void (*call)(Client&, Operations&)) {
     for (int round = 0; round < kRounds; ++round) call(*client, operations);
   };
   run();
-  run_counting(true, run);
+  run_alone_counting(run);
   transport.park(false);
   return kRounds * operations.size();
 }
@@ -143,7 +145,12 @@ int main(int argc, char** argv) {
       {"node_encrypted", [] { return budget::serve_pairs(budget::Node::kEncrypted); }},
       {"node_in_cluster", [] { return budget::serve_pairs(budget::Node::kInCluster); }},
       {"client_blocking", [] { return budget::call_pairs(budget::call_one_at_a_time); }},
+      {"client_encrypted", [] { return budget::call_pairs(budget::call_one_at_a_time, true); }},
       {"client_pipelined", [] { return budget::call_pairs(budget::call_pipelined); }}};
+  if (argc == 1) {
+    for (const auto& [name, run] : paths) std::puts(name.c_str());
+    return 0;
+  }
   const auto path = paths.find(argc == 2 ? argv[1] : "");
   if (path == paths.end()) return 2;
   std::printf("%zu\n", path->second());

@@ -1,9 +1,34 @@
-// Tells callgrind which instructions of the calling thread count.
+// Marks the instructions that count: for callgrind, or for the compiler's profile in a build with
+// -Db_pgo=generate (tools/build-release).
 #pragma once
 
+#ifdef DRIFTLOCK_TRAINING
+extern "C" {
+#include <gcov.h>
+}
+#else
 #include <valgrind/callgrind.h>
+#endif
 
 namespace driftlock::budget {
+
+#ifdef DRIFTLOCK_TRAINING
+
+// A profile cannot leave out parts of a call, and is the better for having the node's work too.
+template <typename Work>
+void run_counting(bool /*counts*/, const Work& work) {
+  work();
+}
+
+// What comes before and after `work` depends on how the threads are scheduled.
+template <typename Work>
+void run_alone_counting(const Work& work) {
+  __gcov_reset();
+  work();
+  __gcov_dump();
+}
+
+#else
 
 inline thread_local bool is_counting = false;
 
@@ -19,5 +44,12 @@ void run_counting(bool counts, const Work& work) {
   work();
   toggle();
 }
+
+template <typename Work>
+void run_alone_counting(const Work& work) {
+  run_counting(true, work);
+}
+
+#endif
 
 }  // namespace driftlock::budget
