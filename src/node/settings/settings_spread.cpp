@@ -114,6 +114,8 @@ class Comparisons {
     if (are_quiet && state == agreed_) return;
     agreed_ = compare_with_peers(view) ? std::optional(std::move(state)) : std::nullopt;
   }
+  // A peer's question can tell of a change before its next statement does.
+  void forget_agreement() { agreed_.reset(); }
 
  private:
   struct State {
@@ -184,7 +186,7 @@ void SettingsSpread::run(const SettingsView& view, const std::stop_token& stoppi
     tickets.turn(view);
     lock.lock();
     woken_.wait_for(lock, stopping, found ? pause : 25ms, [this] { return is_woken_; });
-    is_woken_ = false;
+    if (std::exchange(is_woken_, false)) comparisons.forget_agreement();
     if (has_joined) pause = std::min(2 * pause, 2000ms);
   }
 }
