@@ -133,7 +133,9 @@ std::string describe_loss(job::Cause cause, const std::string& key) {
 void release_after_job(Client& client, Lock& lock, const HoldSettings& settings,
                        const job::JobOutcome& outcome, int status, const Report& report) {
   const bool was_stopped = outcome.stepped_down || outcome.interrupted_by != 0;
-  if (is_failure(status) && !was_stopped && (settings.lead || WIFSIGNALED(status))) {
+  if (outcome.was_orphaned) {
+    lock.view()->mark_failed();
+  } else if (is_failure(status) && !was_stopped && (settings.lead || WIFSIGNALED(status))) {
     lock.view()->mark_failed();
     if (settings.lead) report.note("no longer leads: " + describe_failure(status));
   }

@@ -132,6 +132,9 @@ std::string history_answer(const HoldsView& view, const Tenants& tenants, const 
     std::ranges::move(decode_excerpts(each.answer.value("excerpts", "")),
                       std::back_inserter(excerpts));
   }
+  if (is_for_cluster(view, asked) && view.cluster.report().map.version == 0)
+    note_incomplete(answer,
+                    "this node has not joined its cluster, so it knows no other node to ask");
   const HoldStory story = join_excerpts(excerpts, query_of(view, asked));
   std::string line = R"({"holds":[)";
   for (const HoldStory::Whole& whole : story.holds)

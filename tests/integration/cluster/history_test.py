@@ -159,6 +159,23 @@ def case_quiet_nodes_are_not_asked(service):
     assert gap["earliest_ns"] - answer["tai_offset_ns"] > last_asked_ns, "the copy counts as complete without questions"
 
 
+def case_a_node_that_has_not_joined_says_so(service):
+    service.start(cluster__coordinator="etcd")
+    assert "has not joined" in history(service, 1)["incomplete"]
+    service.start_etcd()
+    service.settled()
+    assert "incomplete" not in history(service, 1)
+
+
+def case_a_killed_lead_has_failed(service):
+    service.start()
+    leader = service.spawn(service.command_line(1, "lead", "boss", "--", "sh", "-c", "echo leads; exec sleep 600"))
+    leader.wait_for("leads")
+    leader.send_signal(signal.SIGKILL)
+    ended, = until("it has ended", lambda: [each for each in history(service, 1, "boss")["holds"] if "ended" in each])
+    assert (ended["state"], ended["reason"]) == ("released", "failed"), ended
+
+
 def case_one_node_remembers(service):
     service.start(history__disk_max_mb=1)
     folder, odd = service.folder / "n1/history", "odd \033\n\"name"
