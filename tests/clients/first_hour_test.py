@@ -92,6 +92,7 @@ def case_first_errors_name_the_next_step(service):
             (f"DRIFTLOCK_KEY_FILE={service.write('wrong', key_entry(1, NEXT_KEY))}",
              "UDP does not reach the node, or the node does not know this key. `driftlock status`"),
             ("DRIFTLOCK_SERVER=127.0.0.1:9", "No node listens there"),
+            ("DRIFTLOCK_SERVER=127.0.0.1:9,127.0.0.2:9", "127.0.0.2:9"),
             ("DRIFTLOCK_SERVER=http://127.0.0.1:9478", "leave out the scheme"),
             ("DRIFTLOCK_SERVER=locks.invalid:4780", "Correct the name in DRIFTLOCK_SERVER"),
             ("DRIFTLOCK_CONFIG=/absent.toml", "Create the file, or correct DRIFTLOCK_CONFIG"),

@@ -63,8 +63,8 @@ int backup_command(const BackupSettings& settings, const Report& report) {
   nlohmann::json made = answer.value();
   made["backup"] = settings.file;
   std::string lines = settings.file + " has " + counted(number(made, "keys"), "key") +
-                      ", the rules, " + text(made, "kept") +
-                      " kept locks and values, and the configuration of " +
+                      ", the rules, the kept locks and values (" + text(made, "kept") +
+                      "), and the configuration of " +
                       counted(member(made, "nodes").size(), "node") + ". Keep it secret";
   for (const nlohmann::json& node : member(made, "without_configuration"))
     lines +=

@@ -331,7 +331,8 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
   if (action == "epochs") lines = describe_epochs(answer.value());
   if (answer.value().contains("warning")) lines += "\nwarning: " + text(answer.value(), "warning");
   if (action == "remove" && answer.value().contains("incomplete"))
-    lines += "\nrepeat the command at " + text(answer.value(), "incomplete");
+    lines += "\nunless that node is lost too, repeat the command at " +
+             text(answer.value(), "incomplete");
   report.result(answer.value(), lines);
   return kExitOk;
 }

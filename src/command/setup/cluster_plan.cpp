@@ -239,7 +239,7 @@ Result<Options> plan_node(const ClusterWish& wish, std::size_t index, std::set<s
     plan.steps.push_back("driftlockd --config " + folder + "/driftlockd.toml");
   } else {
     plan.files.push_back({node.name + "/install", install_script(wish, node, added_id != 0), 0755});
-    plan.steps.push_back("copy " + node.name + " to " + node.address + ", and run there: sudo " +
+    plan.steps.push_back("copy " + folder + " to " + node.address + ", and run there: sudo " +
                          node.name + "/install");
   }
   return options;

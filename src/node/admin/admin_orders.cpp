@@ -110,8 +110,11 @@ json force_release(const NodeView& view, const LockKey& name, const json& questi
   for (const auto& lcore : view.lcores) lcore->shard->ask(task);
   const bool is_free = await_forced_end(view, name);
   if (task.released() == 0 && is_free) {
+    const char* const none = question.value("token", std::uint64_t{0}) != 0
+                                 ? "nobody holds it, or nobody by that token"
+                                 : "nobody holds it";
     return {{"error", task.knows_holders()
-                          ? "nobody holds it, or nobody by that token"
+                          ? none
                           : "nothing was released, and its holder is unknown: the node does not "
                             "serve the lock now, or the holder has not reclaimed it yet"},
             {"reason", "not_held"}};

@@ -222,7 +222,9 @@ Status check_in_touch(const PeerView& view) {
 
 json cluster_answer(const NodeView& view, const json& question, const std::string& asker) {
   if (view.is_alone()) {
-    return {{"error", "this node is alone: cluster.coordinator = \"standalone\""}};
+    return {{"error",
+             "this node is alone: cluster.coordinator = \"standalone\". To add nodes, see \"From "
+             "one node to three\" in docs/cluster.md"}};
   }
   const std::string action = question.value("action", "show");
   if (action == "show") return show(view, question);

@@ -234,6 +234,7 @@ class Driver:
         if refusal:
             why = _REFUSALS.get(refusal, f"it says {refusal.name.lower().replace('_', ' ')}")
         else:
+            node = ",".join(text_of(link.address) for link in links)
             why = (path and path.trouble) or _SILENT
             why += f". {_NO_NODE}" if why == os.strerror(errno.ECONNREFUSED) else ""
         return f"{node} opened no session: {why}"
