@@ -1,6 +1,6 @@
 // The incidents of a run at the daemon's default settings. --survive has one of those that
-// docs/failures.md says a cluster survives without losing a lock. --compare has one that may mislead
-// a safeguard.
+// docs/failures.md says a cluster survives without losing a lock. --compare has one that may
+// mislead a safeguard.
 #include <array>
 
 #include "src/base/random.hpp"
