@@ -228,6 +228,7 @@ void add_warnings(CLI::App& app) {
       ->check(CLI::IsMember({"auto", "trend", "forest", "svm"}))
       ->capture_default_str();
   std::vector<std::string> names;
+  names.reserve(kFeatures);
   for (std::size_t i = 0; i < kFeatures; ++i)
     names.emplace_back(to_string(static_cast<Feature>(i)));
   command->add_option("--features", options->features, "instead of all")

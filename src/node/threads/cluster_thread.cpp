@@ -125,7 +125,7 @@ void ClusterThread::set_keys(std::vector<SecretKey> between_nodes) {
 }
 
 std::future<cluster::CoordinatorAnswer> ClusterThread::ask_etcd(
-    cluster::CoordinatorRequest /*request*/) {
+    const cluster::CoordinatorRequest& /*request*/) {
   cluster::CoordinatorAnswer none;
   none.trouble = "this node has no etcd";
   std::promise<cluster::CoordinatorAnswer> answer;

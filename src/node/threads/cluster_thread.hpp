@@ -58,7 +58,7 @@ class ClusterThread {
   void set_keys(std::vector<SecretKey> between_nodes);
   // For a request that is not the ClusterNode's. After stop() no answer comes.
   [[nodiscard]] virtual std::future<cluster::CoordinatorAnswer> ask_etcd(
-      cluster::CoordinatorRequest request);
+      const cluster::CoordinatorRequest& request);
   void share_waits(const cluster::WaitList& own);
   [[nodiscard]] cluster::WaitList waits() const;  // that the nodes have shared
   // See cluster::OwnQuiet.

@@ -138,13 +138,13 @@ void EtcdClusterThread::gossip_with(const PeerList& peers) {
 }
 
 std::future<cluster::CoordinatorAnswer> EtcdClusterThread::ask_etcd(
-    cluster::CoordinatorRequest request) {
+    const cluster::CoordinatorRequest& request) {
   const auto promise = std::make_shared<std::promise<cluster::CoordinatorAnswer>>();
   std::future<cluster::CoordinatorAnswer> answer = promise->get_future();
-  post([this, promise, request = std::move(request)]() mutable {
-    request.id = --last_errand_;
-    errands_.emplace(request.id, std::move(*promise));
-    etcd_.begin(request);
+  post([this, promise, errand = request]() mutable {
+    errand.id = --last_errand_;
+    errands_.emplace(errand.id, std::move(*promise));
+    etcd_.begin(errand);
   });
   return answer;
 }

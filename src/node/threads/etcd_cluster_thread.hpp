@@ -49,7 +49,7 @@ class EtcdClusterThread final : public ClusterThread, private cluster::ClusterHo
     return horizon_of_peers_ns_.load(std::memory_order_relaxed);
   }
   [[nodiscard]] std::future<cluster::CoordinatorAnswer> ask_etcd(
-      cluster::CoordinatorRequest request) override;
+      const cluster::CoordinatorRequest& request) override;
 
  private:
   EtcdClusterThread(const Parts& parts, EtcdOptions etcd);
