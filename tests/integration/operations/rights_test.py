@@ -25,22 +25,23 @@ def key_with_id(service, number, node=1):
 
 
 def case_an_order_reaches_no_other_service(service):
+    """The command also finds the user's other detached locks, so no other test may use this lock's name."""
     service.start(1)
     service.start(2)
     first = service.write("first.toml", f'server = "127.0.0.1"\nadmin = "{service.folder}/n1.sock"\n')
-    handle = service.ask(1, "lock", "deploy", "--detach", "--term", "1h")["handle"]
-    for order in (("key", "revoke", "1"), ("key", "add", "x"), ("force-release", "deploy"), ("log-level", "off"),
+    handle = service.ask(1, "lock", "order", "--detach", "--term", "1h")["handle"]
+    for order in (("key", "revoke", "1"), ("key", "add", "x"), ("force-release", "order"), ("log-level", "off"),
                   ("namespace", "set", "7", "name=x"), ("reload-keys",), ("predict", "off"), ("cluster", "drain")):
         for code, said in (command("--config", first, "--server", "127.0.0.2", *order),
                            command("--config", first, *order, DRIFTLOCK_SERVER="127.0.0.2")):
             assert code == 2 and "the server is 127.0.0.2" in said, (order, said)
-    assert "was detached at 127.0.0.1" in service.command(2, "unlock", "deploy")[1]
+    assert "was detached at 127.0.0.1" in service.command(2, "unlock", "order")[1]
     second = service.write("second.toml", 'server = "127.0.0.2"\nkey_file = "client"\n')
     saved = dict.fromkeys(("XDG_RUNTIME_DIR", "XDG_STATE_HOME"), str(service.folder))
-    for words in ("unlock", "deploy"), ("keep", "deploy", "--term", "9h"):
+    for words in ("unlock", "order"), ("keep", "order", "--term", "9h"):
         assert "was detached at 127.0.0.1" in command("--config", second, *words, **saved)[1]
     assert "at 127.0.0.2" in service.command(2, "unlock", "--handle", handle)[1]
-    service.ask(1, "unlock", "deploy")
+    service.ask(1, "unlock", "order")
     assert "unlock $'z\\x1b'" in service.command(1, "lock", "z\x1b", "--detach")[1]
     assert command("--config", first, "--server", "localhost", "reload-keys")[0] == 0
     assert command("--admin", f"{service.folder}/n1.sock", "reload-keys", DRIFTLOCK_SERVER="127.0.0.2")[0] == 0
