@@ -1,6 +1,8 @@
 // Runs one path, and prints how many pairs of acquire and release it has counted. check.py counts
 // its instructions, and tools/build-release trains the compiler with it. Without PATH it lists the
-// paths. usage: count_instructions [PATH]
+// paths.
+//
+// usage: count_instructions [PATH]
 #include <condition_variable>
 #include <cstdio>
 #include <deque>

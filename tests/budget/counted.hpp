@@ -14,13 +14,14 @@ namespace driftlock::budget {
 
 #ifdef DRIFTLOCK_TRAINING
 
-// A profile cannot leave out parts of a call, and is the better for having the node's work too.
+// The profile counts all threads, including the node's work within a client's call.
 template <typename Work>
 void run_counting(bool /*counts*/, const Work& work) {
   work();
 }
 
-// What comes before and after `work` depends on how the threads are scheduled.
+// Only `work` goes into the profile. The client's thread also runs while the client connects and
+// closes, so the counts of those steps differ between runs.
 template <typename Work>
 void run_alone_counting(const Work& work) {
   __gcov_reset();

@@ -73,7 +73,7 @@ std::string hold_answer(const HoldsView& view, const Tenants& tenants,
 json gap_answer(const HistoryGap& gap) {
   constexpr std::array<std::pair<const char*, const char*>, 6> kCauses{
       {{"start", "the history begins here"},
-       {"silent", "the node has crashed or is silent, and its records of this time are missing"},
+       {"silent", "the node has ended or is silent, and its records of this time are missing"},
        {"overload", "there were too many holds to record them all"},
        {"short_holds_dropped",
         "holds that were released within a second are no longer kept (history.holds_max, "
