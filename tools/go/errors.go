@@ -45,8 +45,8 @@ const (
 		"`driftlock key add`. To try driftlock without a service, run `driftlock dev`"
 	remedyNotReadable = "Name a key file that this user may read in DRIFTLOCK_KEY_FILE"
 	remedyNotAKey     = "A key file has the text that `driftlock key add` or `driftlock keygen` prints"
-	remedyNoNode      = "No node listens there: start it, correct DRIFTLOCK_SERVER, or run `driftlock dev` to try " +
-		"driftlock without a service"
+	remedyNoNode      = "No node listens there: start it, correct the address (by default from DRIFTLOCK_SERVER), " +
+		"or run `driftlock dev` to try driftlock without a service"
 )
 
 // portRefused is an ErrNoAnswer whose cause is known.

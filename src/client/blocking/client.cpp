@@ -128,8 +128,8 @@ Status Client::wait_until_open() {
   }
   if (transport_error_.ends_with(std::strerror(ECONNREFUSED))) {
     return Error{who + ": " + transport_error_ +
-                 ". No node listens there: start it, correct DRIFTLOCK_SERVER, or run `driftlock "
-                 "dev` to try driftlock without a service"};
+                 ". No node listens there: start it, correct the address (by default from "
+                 "DRIFTLOCK_SERVER), or run `driftlock dev` to try driftlock without a service"};
   }
   if (!transport_error_.empty()) return Error{who + ": " + transport_error_};
   return Error{"no answer from " + who + " within " + seconds(limit_ns) +

@@ -31,8 +31,8 @@ _LOG = logging.getLogger("driftlock")
 _POLL_NS = 50 * MS  # a Share that is freed cannot wake the thread
 _IDLE_NS = 1000 * MS
 _STALL_NS = 500 * MS
-_NO_NODE = ("No node listens there: start it, correct DRIFTLOCK_SERVER, or run `driftlock dev` to try driftlock "
-            "without a service")
+_NO_NODE = ("No node listens there: start it, correct the address (by default from DRIFTLOCK_SERVER), or run "
+            "`driftlock dev` to try driftlock without a service")
 _SILENT = ("UDP does not reach the node, or the node does not know this key. `driftlock status` at the node names the"
            " keys that it has refused")
 _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
