@@ -22,6 +22,7 @@
 
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
+#include "hw/os/monotonic_time.hpp"
 #include "src/base/printable.hpp"
 #include "src/clock/published_steps.hpp"
 #include "src/cluster/single/single_node.hpp"
@@ -67,13 +68,6 @@ std::string place_of(int lock) {
   struct stat found {};
   if (!(file >> boot) || fstat(lock, &found) != 0) return {};
   return boot + ":" + std::to_string(found.st_dev) + ":" + std::to_string(found.st_ino);
-}
-
-// Of the machine, asleep or not.
-Nanoseconds up_ns() {
-  timespec up{};
-  clock_gettime(CLOCK_BOOTTIME, &up);
-  return up.tv_sec * kSecond + up.tv_nsec;
 }
 
 Nanoseconds unix_ns() {
@@ -159,7 +153,7 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
     if (!recorded.ok()) return Error{option + recorded.error().message};
   }
   // If this file is missing at the next start, the memory was lost.
-  static_cast<void>(life->record_standby(0, up_ns()));
+  static_cast<void>(life->record_standby(0, boottime_ns()));
   unlink((directory + kNewService).c_str());
   return life;
 }
@@ -187,10 +181,11 @@ void Life::judge_past() {
   }
   allow_for_lost_tokens(trace.has_value());
   // The disk may be a snapshot, whose later leases were all granted before this boot.
-  if (unconfirmed_ && !written_before_.this_boot) wait_for_unknown_leases(past_.wait_ns - up_ns());
+  if (unconfirmed_ && !written_before_.this_boot)
+    wait_for_unknown_leases(past_.wait_ns - boottime_ns());
   if (!waits_for_unknown_past()) return;
   wait_for_unknown_leases(
-      std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -up_ns()) : 0));
+      std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -boottime_ns()) : 0));
 }
 
 // Without a trace the disk may be a snapshot. And the package puts the file `new` on every machine,
@@ -208,7 +203,7 @@ void Life::allow_for_lost_tokens(bool has_trace) {
 EarlierLeases Life::earlier_leases() const {
   constexpr int kFastestUptime = 1000;  // the uptime may run fast by 1 part in 1,000
   EarlierLeases leases{horizon_before_, unrecorded_};
-  if (const Duration up(up_ns()); written_before_boot() != 0 && !past_.in_cluster)
+  if (const Duration up(boottime_ns()); written_before_boot() != 0 && !past_.in_cluster)
     leases.reached = SteadyInstant{written_before_boot()} + (up - up / kFastestUptime);
   return leases;
 }
@@ -241,11 +236,12 @@ Interval Life::expected_time(Duration longest) const {
     return {saturating_add(horizon_before_.last(), -longest.count()), kNever};
   if (!then.this_boot) return {then.tai_ns, kNever};
   const Nanoseconds latest_ns = then.latest_ns == kNever ? then.tai_ns : then.latest_ns;
-  return after_uptime({then.tai_ns, latest_ns}, up_ns() - then.up_ns);
+  return after_uptime({then.tai_ns, latest_ns}, boottime_ns() - then.up_ns);
 }
 
 Status Life::record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai_ns, bool ended) {
-  return write(horizon, {written_tai_ns, up_ns(), true, noted_.latest_ns, noted_.steps}, ended);
+  return write(horizon, {written_tai_ns, boottime_ns(), true, noted_.latest_ns, noted_.steps},
+               ended);
 }
 
 // The first version reads only the first four words, so those cover the longer leases too.
@@ -301,7 +297,7 @@ std::string Life::standby_name() const {
 Status Life::record_standby(Nanoseconds horizon_tai_ns, Nanoseconds now_tai_ns) const {
   if (standby_.empty()) return Error{"there is no other place for it"};
   std::string text = std::to_string(horizon_tai_ns) + " " +
-                     std::to_string(saturating_add(horizon_tai_ns, up_ns() - now_tai_ns));
+                     std::to_string(saturating_add(horizon_tai_ns, boottime_ns() - now_tai_ns));
   text.resize(48, ' ');
   return replace_file(standby_, standby_name(), text + "\n", 0600);
 }
@@ -312,7 +308,7 @@ bool Life::read_standby() {
   Nanoseconds horizon_ns = 0;
   if (!(file >> horizon_ns)) return false;
   if (Nanoseconds end_up_ns = 0; file >> end_up_ns) {
-    wait_for_unknown_leases(end_up_ns - up_ns());
+    wait_for_unknown_leases(end_up_ns - boottime_ns());
   } else {
     horizon_before_.raise_all(horizon_ns);  // written by an earlier release
   }
