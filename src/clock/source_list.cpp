@@ -115,8 +115,11 @@ void SourceList::judge_jump(Entry& entry, const Entry& other) {
   const WitnessVerdict jump = compare_with_witness(*entry.sample, *common_, options_.ns_per_tick);
   const Nanoseconds distance_ns = std::abs(jump.difference_ns);
   if (!entry.has_strayed && (jump.apart_ns == 0 || distance_ns < options_.far_ns)) {
-    const bool is_back = entry.has_jumped && dispute_ && !other.sample &&
-                         distance_ns + entry.sample->max_error_ns <= 4 * dispute_->errors_ns;
+    // An old common time proves nothing: the oscillator may have drifted by the source's offset.
+    const Nanoseconds at_most_ns =
+        saturating_add(distance_ns + entry.sample->max_error_ns, jump.witness_error_ns);
+    const bool is_back =
+        entry.has_jumped && dispute_ && !other.sample && at_most_ns <= 4 * dispute_->errors_ns;
     if (is_back) end_dispute();
     return;
   }

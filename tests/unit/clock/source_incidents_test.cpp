@@ -255,6 +255,10 @@ TEST(SourceIncidents, APhcThatShowsUtcComesBackInSmallSteps) {
   Incidents(2'007'291).run();
 }
 
+TEST(SourceIncidents, TheOscillatorDriftsToAWrongSourceWhileTheOtherIsSilent) {
+  Incidents(7436).run();
+}
+
 TEST(SourceIncidents, TheBoundContainsTheTrueTime) {
   const std::uint64_t first = number_in("INCIDENT_FIRST", 1);
   const std::uint64_t end = first + number_in("INCIDENT_SEEDS", 500);
