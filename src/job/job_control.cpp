@@ -54,6 +54,7 @@ void JobControl::front_died() {
 
 void JobControl::front_killed_job() {
   if (!is_lost()) outcome_.lost = Cause::kKeeperLate;
+  advance(JobEvent::kMustDie);  // or Children::kLeave would not wait for the killed children
   kill_at_ = std::min(kill_at_, host_.now());
 }
 
