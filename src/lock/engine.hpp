@@ -186,6 +186,8 @@ class Engine {
   void set_long_renewals(Nanoseconds until_ns) { authority_.leases.set_long_renewals(until_ns); }
   // The latest lease end that a client has asked for, promised or not. writer: the lcore.
   [[nodiscard]] Nanoseconds lease_end_wanted() const { return authority_.leases.end_wanted(); }
+  // The longest term plus lock delay that any session has had. writer: the lcore.
+  [[nodiscard]] Nanoseconds longest_lease() const { return authority_.leases.longest(); }
   // The steady lease ends of all holders. Call it after the lcore has ended.
   [[nodiscard]] LeaseHorizon leases_given(const ClockReading& now) {
     follow_clock(now);  // it may have been set since the last turn

@@ -31,6 +31,7 @@ void Leases::begin(std::uint32_t index, Session& session, const wire::OpenReques
     terms.wanted_us = session.term_us = std::min(session.term_us, term_us(hold_max_ns));
   session.lock_delay_ms = static_cast<std::uint16_t>(
       std::min<std::uint32_t>(request.lock_delay_ms, wire::kLockDelayMsMax));
+  note_length(terms, session);
   roster_.session_began(index, terms.kind == TermKind::kFixed);
   extend(session, now, session.term_us);
 }

@@ -71,6 +71,7 @@ class Leases {
     if (term_ns == 0) return;
     terms_[index].wanted_us = term_us(duration_of(term_ns));
     if (!is_fixed(index)) terms_[index].kind = TermKind::kAsked;
+    note_length(terms_[index], ledger_.sessions.at(index));
   }
   [[nodiscard]] std::uint32_t wanted_us(std::uint32_t index) const {
     return terms_[index].wanted_us;
@@ -146,6 +147,8 @@ class Leases {
   [[nodiscard]] Nanoseconds end_wanted() const {
     return end_wanted_ns_.load(std::memory_order_relaxed);
   }
+  // The longest term plus lock delay that any session has had. writer: the lcore.
+  [[nodiscard]] Nanoseconds longest() const { return longest_ns_.load(std::memory_order_relaxed); }
 
  private:
   struct LeaseTerms {
@@ -158,6 +161,10 @@ class Leases {
   [[nodiscard]] std::uint32_t term_us(Nanoseconds asked_ns) const;
   [[nodiscard]] static Nanoseconds delay_of(const Session& session) {
     return session.lock_delay_ms * kMillisecond;
+  }
+  void note_length(const LeaseTerms& terms, const Session& session) {
+    const Nanoseconds length_ns = terms.wanted_us * kMicrosecond + delay_of(session);
+    if (length_ns > longest()) longest_ns_.store(length_ns, std::memory_order_relaxed);
   }
   [[nodiscard]] Nanoseconds horizon_of_long(const Session& session) const;
   [[nodiscard]] Nanoseconds capped_by_hand_over(const Session& session, Nanoseconds end_ns) const;
@@ -174,6 +181,7 @@ class Leases {
   std::atomic<Nanoseconds> horizon_ns_{kNever};
   std::atomic<Nanoseconds> long_renewals_ns_{kLongAgo};
   std::atomic<Nanoseconds> end_wanted_ns_{kLongAgo};
+  std::atomic<Nanoseconds> longest_ns_{0};
   Nanoseconds hand_over_until_ns_ = kNever;
   std::uint16_t hand_over_ = 0;
   std::atomic<std::uint8_t> reach_round_{0};

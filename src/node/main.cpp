@@ -111,6 +111,7 @@ End wait_for_end(int signals, Node& node) {
     node.record_peers();
     node.note_refused_clients();
     node.inherit_holds();
+    node.warn_of_long_leases();
     signalfd_siginfo info{};
     if (ready > 0 && read(signals, &info, sizeof(info)) == sizeof(info)) {
       if (info.ssi_signo != SIGHUP) return {static_cast<int>(info.ssi_signo), {}};

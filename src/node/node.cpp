@@ -159,6 +159,21 @@ Status Node::check_past() {
   return done();
 }
 
+void Node::warn_of_long_leases() {
+  Nanoseconds longest_ns = 0;
+  for (const auto& lcore : lcores_)
+    longest_ns = std::max(longest_ns, lcore->engine->longest_lease());
+  const Nanoseconds wait_ns = past_options(options_).wait_ns;
+  if (longest_ns <= std::max(wait_ns, warned_of_lease_ns_)) return;
+  warned_of_lease_ns_ = longest_ns;
+  const std::string needed_ms = std::to_string((longest_ns + kMillisecond - 1) / kMillisecond);
+  log_line(LogLevel::kWarning,
+           "a client's lease term plus lock delay is longer than this node would wait after a "
+           "loss of its state directory: set lease.unknown_past_ms to at least " +
+               needed_ms,
+           {{"wait_ms", std::to_string(wait_ns / kMillisecond)}});
+}
+
 void Node::tell_of_leases_before() const {
   if (life_->waits_for_unknown_past()) {
     log_line(LogLevel::kWarning,

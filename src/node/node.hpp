@@ -52,6 +52,8 @@ class Node {
   [[nodiscard]] Status watch_port();
   // An Error if a client has shown that the state directory is out of date; the node must restart.
   [[nodiscard]] Status check_past();
+  // Once a second: warns if a client's lease could outlast the wait after a loss of state.
+  void warn_of_long_leases();
   // Once a second: updates the state directory with what the node has learned of its cluster.
   void record_peers();
   // Once a second.
@@ -134,6 +136,7 @@ class Node {
   std::vector<std::unique_ptr<Admin>> admins_;
   std::vector<std::uint64_t> turns_;  // of the lcores, when last asked
   LeftHolds left_holds_;              // that are not taken in yet
+  Nanoseconds warned_of_lease_ns_ = 0;
   bool serving_ = false;
 };
 

@@ -52,5 +52,17 @@ def case_disk_is_a_snapshot(service):
     assert time.monotonic() > began + 5, "the lock was granted within the earlier lease"
 
 
+def case_node_names_the_wait_that_its_leases_need(service):
+    node = service.start()
+    take(service, "job", "--term", "12s", "--lock-delay", "500ms")
+    node.wait_for("set lease.unknown_past_ms to at least 12500")
+    node = service.restart(lease__unknown_past_ms=12500)
+    take(service, "other", "--term", "12s", "--lock-delay", "500ms")
+    time.sleep(1.5)  # the node checks once a second
+    assert "unknown_past_ms" not in node.output, node.output
+    take(service, "third", "--term", "20s")
+    node.wait_for("set lease.unknown_past_ms to at least 20000")
+
+
 if __name__ == "__main__":
     run_cases(globals())

@@ -104,6 +104,18 @@ TEST(Leases, AnEndNeverGoesBackNorPastTheHorizon) {
   EXPECT_EQ(parts.authority.leases.end_wanted(), kStart + 8 * kSecond + kMillisecond);
 }
 
+TEST(Leases, TheLongestLeaseIncludesTheLockDelayAndNeverShrinks) {
+  Parts parts;
+  Leases& leases = parts.authority.leases;
+  const std::uint32_t index = parts.session(0, 0);
+  EXPECT_EQ(leases.longest(), 5 * kSecond);
+  parts.ledger.sessions.at(index).lock_delay_ms = 2000;
+  leases.want_term(index, 30 * kSecond);
+  EXPECT_EQ(leases.longest(), 32 * kSecond);
+  leases.want_term(index, kSecond);
+  EXPECT_EQ(leases.longest(), 32 * kSecond);
+}
+
 TEST(Leases, ATermIsTheNodesUntilItsClientAsksForOne) {
   Parts parts;
   const std::uint32_t index = parts.session(0, 0);
