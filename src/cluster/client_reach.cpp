@@ -17,6 +17,9 @@ constexpr Nanoseconds kPauseMinNs = 20 * kSecond;
 constexpr Nanoseconds kPauseMaxNs = 3600 * kSecond;
 constexpr Nanoseconds kGapNs = 2 * kSecond;  // between two series of reports from one host
 constexpr Nanoseconds kRefutedNs = 10 * kSecond;
+// With the default term, a client reports a silent node this soon after its last renewal.
+constexpr Nanoseconds kJustArrivedNs = 2500 * kMillisecond;
+constexpr Nanoseconds kClientsPauseNs = 2 * kSecond;
 constexpr std::size_t kHostsMax = 4096;
 
 // False if the clock was set back.
@@ -39,7 +42,7 @@ ClientReach::Step ClientReach::carry_on(Check& check, bool begins, int questions
     return Step::kAskClients;
   }
   check.questions = 0;
-  const bool had_nobody_to_ask = facts.pushed == check.pushed && pause_ns_ == 0;
+  const bool had_nobody_to_ask = facts.pushed == check.pushed && !is_on_trial();
   const bool is_believed = check.believed_ns >= saturating_add(check.began_ns, every_ns / 2);
   return had_nobody_to_ask || !is_believed ? Step::kNone : Step::kYield;
 }
@@ -94,9 +97,10 @@ ClientReach::Step ClientReach::turn(const Facts& facts) {
   return Step::kYield;
 }
 
-Credit ReportingHosts::judge(std::span<const Report> reports, Nanoseconds answered_ns,
+Credit ReportingHosts::judge(std::span<const Report> reports, const ClientReach& reach,
                              Nanoseconds now_ns) {
   constexpr Nanoseconds kBetweenChecksNs = kWaryNs + kQuestionOutNs;
+  const Nanoseconds answered_ns = reach.answered_at();
   if (hosts_.size() >= kHostsMax) hosts_.clear();
   Credit credit = Credit::kRefuted;
   for (const Report& report : reports) {
@@ -117,24 +121,15 @@ Credit ReportingHosts::judge(std::span<const Report> reports, Nanoseconds answer
       // Each client that hears the node answers in every check.
       host.deaf_since_ns = std::max(host.since_ns + kUnheardNs, answered_ns - kBetweenChecksNs);
     }
+    if (is_within(report.arrived_ns, kJustArrivedNs, now_ns)) host.had_path_ns = now_ns;
+    const bool is_too_new =
+        host.had_path_ns < host.since_ns && is_within(host.since_ns, kClientsPauseNs, now_ns);
+    if (is_too_new && !reach.is_on_trial()) continue;
     const bool hears_too = host.deaf_since_ns <= report.answered_ns && report.answered_ns <= now_ns;
     if (hears_too) credit = std::max(credit, Credit::kSlowPath);
     if (!is_within(host.refuted_ns, kRefutedNs, now_ns)) credit = Credit::kFull;
   }
   return credit;
-}
-
-bool ReportRelay::passes_on(const Report& report, std::uint64_t map_version, Nanoseconds now_ns) {
-  if (std::exchange(map_version_, map_version) != map_version || hosts_.size() >= kHostsMax)
-    hosts_.clear();
-  Host& host = hosts_[report.host];
-  const bool is_same = host.node == report.node;
-  if (!is_same && is_within(host.blamed_ns, kRefutedNs, now_ns)) return false;
-  if (!is_same || !is_within(host.last_ns, kGapNs, now_ns)) host.since_ns = now_ns;
-  host.node = report.node;
-  host.last_ns = now_ns;
-  if (now_ns - host.since_ns >= kWaryNs) host.blamed_ns = now_ns;
-  return true;
 }
 
 }  // namespace driftlock::cluster

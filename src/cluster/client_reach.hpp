@@ -44,6 +44,8 @@ class ClientReach {
 
   [[nodiscard]] Step turn(const Facts& facts);
   [[nodiscard]] bool has_yielded() const { return yielded_; }
+  // The node has yielded before, and no client has heard it since.
+  [[nodiscard]] bool is_on_trial() const { return pause_ns_ != 0; }
   // A round begins with each check of the way out. `answers_arrived` must count only answers of the
   // current round, because an earlier answer may precede the fault.
   [[nodiscard]] std::uint8_t round() const { return round_; }
@@ -82,48 +84,30 @@ class ClientReach {
 // other clients hear the node, the fault is on its own path. Its reports then prove nothing when
 // those clients pause. A client on a slow path reports the node too, but also hears it. Such a
 // client is still believed, because the path may fail next.
+//
+// Only a client that has just reached the node can tell that something has changed. Any other may
+// never have had a path. So its host must go on reporting for longer than clients usually pause.
 class ReportingHosts {
  public:
   struct Report {
     std::uint64_t host = 0;
     Nanoseconds answered_ns = kLongAgo;  // when the reporting client itself last heard this node
+    Nanoseconds arrived_ns = kLongAgo;   // when it last opened or renewed a session here
   };
 
-  // Notes the reports, and returns the highest credit. `answered_ns`: see ClientReach.
-  [[nodiscard]] Credit judge(std::span<const Report> reports, Nanoseconds answered_ns,
+  // Notes the reports, and returns the highest credit.
+  [[nodiscard]] Credit judge(std::span<const Report> reports, const ClientReach& reach,
                              Nanoseconds now_ns);
 
  private:
   struct Host {
     Nanoseconds since_ns = kLongAgo;  // the first of its reports without a gap
     Nanoseconds last_ns = kLongAgo;
+    Nanoseconds had_path_ns = kLongAgo;      // the last report of a client that had just arrived
     Nanoseconds first_answer_ns = kLongAgo;  // of any client, once it is not before since_ns
     Nanoseconds refuted_ns = kLongAgo;
     Nanoseconds deaf_since_ns = kLongAgo;  // a client that heard the node later is not refuted
   };
-  std::map<std::uint64_t, Host> hosts_;
-};
-
-// ReportRelay: which reports about other nodes this node passes on. If a host has reported one node
-// for a while and that node has kept its slots, the fault is on the host's side. Its reports about
-// a second node are then dropped, because that node's clients may pause before it can refute them.
-class ReportRelay {
- public:
-  struct Report {
-    std::uint64_t host = 0;
-    std::uint64_t node = 0;
-  };
-
-  [[nodiscard]] bool passes_on(const Report& report, std::uint64_t map_version, Nanoseconds now_ns);
-
- private:
-  struct Host {
-    std::uint64_t node = 0;
-    Nanoseconds since_ns = kLongAgo;  // the first of its reports about `node` without a gap
-    Nanoseconds last_ns = kLongAgo;
-    Nanoseconds blamed_ns = kLongAgo;
-  };
-  std::uint64_t map_version_ = 0;
   std::map<std::uint64_t, Host> hosts_;
 };
 

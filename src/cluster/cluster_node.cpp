@@ -152,9 +152,12 @@ void ClusterNode::watch_clients(std::span<const std::uint64_t> reporters) {
                            .reported = !reporters.empty() && could_yield};
   std::vector<ReportingHosts::Report> reports;
   reports.reserve(reporters.size());
-  for (const std::uint64_t word : reporters)
-    reports.push_back({Reporter{word}.host(), engines_.answered_at(Reporter{word})});
-  facts.credit = reporters_.judge(reports, reach_.answered_at(), facts.now_ns);
+  for (const std::uint64_t word : reporters) {
+    const Reporter reporter{word};
+    reports.push_back({reporter.host(), engines_.last_of(&EngineGauges::hearing, reporter),
+                       engines_.last_of(&EngineGauges::arrivals, reporter)});
+  }
+  facts.credit = reporters_.judge(reports, reach_, facts.now_ns);
   for (const EngineAccess& lcore : engines_.all()) {
     facts.received += lcore.counters->datagrams_received.read();
     facts.pushed += lcore.counters->pushes_sent.read();
@@ -188,10 +191,7 @@ void ClusterNode::pass_reports_on() {
     const std::uint64_t owner = last.owner.load(std::memory_order_relaxed);
     const std::uint64_t reporter = last.reporter.load(std::memory_order_relaxed);
     for (const auto& [id, peer] : member_.peers()) {
-      if (serves_at(peer.record, owner) &&
-          relay_.passes_on({Reporter{reporter}.host(), id}, member_.map().version,
-                           now_.tai.middle()))
-        member_.promises().report_unreachable(id, reporter);
+      if (serves_at(peer.record, owner)) member_.promises().report_unreachable(id, reporter);
     }
   }
 }

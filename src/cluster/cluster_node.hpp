@@ -157,7 +157,6 @@ class ClusterNode {
   PeerChannel channel_;
   ClientReach reach_;
   ReportingHosts reporters_;
-  ReportRelay relay_;
   DiskWatch disk_;
   HolderSender sender_;
   HolderReceiver receiver_;

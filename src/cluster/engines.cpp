@@ -115,10 +115,10 @@ void Engines::ask_clients() {
   std::ranges::fill(asked_, 0);
 }
 
-Nanoseconds Engines::answered_at(Reporter reporter) const {
+Nanoseconds Engines::last_of(ClientTimes EngineGauges::*times, Reporter reporter) const {
   Nanoseconds last_ns = kLongAgo;
   for (const EngineAccess& lcore : lcores_)
-    last_ns = std::max(last_ns, lcore.engine->gauges().hearing.answered_at(reporter));
+    last_ns = std::max(last_ns, (lcore.engine->gauges().*times).last_of(reporter));
   return last_ns;
 }
 

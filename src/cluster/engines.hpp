@@ -43,8 +43,8 @@ class Engines {
   void note_loaded(const SlotSet& slots) { awaiting_kept_ &= ~slots; }
   // Begins to ask every session to renew.
   void ask_clients();
-  // When that client last showed that it hears any lcore.
-  [[nodiscard]] Nanoseconds answered_at(Reporter reporter) const;
+  // That client's latest entry in `times` at any lcore.
+  [[nodiscard]] Nanoseconds last_of(ClientTimes EngineGauges::*times, Reporter reporter) const;
   [[nodiscard]] bool has_work() const { return sweeps() || asks(); }
   void work();
   // A task that lists every holder in that lcore's moving slots.

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "src/base/counter.hpp"
-#include "src/lock/failover/hearing_clients.hpp"
+#include "src/lock/failover/client_times.hpp"
 
 namespace driftlock {
 
@@ -48,7 +48,8 @@ struct EngineGauges {
   Counter ready;               // 0 while leases of the previous incarnation may run
   Counter ready_after_tai_ns;  // until then; 0: there are none
   Counter any_lock_tai_ns;     // until then, those leases hold up more than some named locks
-  HearingClients hearing;      // the clients that answers_arrived has counted
+  ClientTimes hearing;         // of the renewals that answers_arrived has counted
+  ClientTimes arrivals;        // of opens and renewals
 };
 
 // The owner that a client last said it cannot reach (endpoint_word()), and how many have said so.

@@ -107,6 +107,7 @@ std::uint32_t Sessions::begin(std::uint64_t client_id, const SecretKey& client_k
   ledger_.sessions.origin(session) = {wire::load<std::uint64_t>(request.client_nonce.data()),
                                       static_cast<std::uint32_t>(fingerprint(client_key))};
   ledger_.sessions.index_by_life(index);
+  out_.gauges.arrivals.note(ledger_.sessions.origin(session).client_life, context.now.tai.middle());
   session.slot_count = static_cast<std::uint8_t>(
       std::clamp<std::uint32_t>(request.slots, 1, ledger_.sessions.slots_per_session()));
   session.peer = context.peer;
@@ -178,8 +179,10 @@ void Sessions::renew(std::uint32_t index, const wire::RenewRequest& request, Req
     return;
   }
   Session& session = ledger_.sessions.at(index);
+  const std::uint64_t client_life = ledger_.sessions.origin(session).client_life;
+  out_.gauges.arrivals.note(client_life, now.tai.middle());
   if (authority_.leases.note_renewal(index)) {
-    out_.gauges.hearing.note(ledger_.sessions.origin(session).client_life, now.tai.middle());
+    out_.gauges.hearing.note(client_life, now.tai.middle());
     out_.gauges.answers_arrived.add();
   }
   if (!authority_.ownership.owns_anything(now)) {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/lock/engine_gauges.hpp"
-#include "src/lock/failover/hearing_clients.hpp"
+#include "src/lock/failover/client_times.hpp"
 #include "src/lock/failover/ownership.hpp"
 #include "src/lock/failover/reclaim_window.hpp"
 #include "src/lock/leases.hpp"

@@ -5,7 +5,7 @@
 #include "src/cluster/peer_channel.hpp"
 #include "src/cluster/records/bytes.hpp"
 #include "src/cluster/records/roster_message.hpp"
-#include "src/lock/failover/hearing_clients.hpp"
+#include "src/lock/failover/client_times.hpp"
 #include "src/node/etcd/etcd_space.hpp"
 #include "tests/unit/cluster/cluster_world.hpp"
 
@@ -155,7 +155,8 @@ TEST(ClientReach, AClientThatStallsAfterItsReportCostsTheNodeNoSlots) {
   EXPECT_EQ(yields_at(40), 100 * kMillisecond);
 }
 
-// A node that clients keep reporting. A client is a number, whose tens are its host.
+// A node that clients keep reporting. A client is a number, whose tens are its host. Only clients
+// below 100 renew a session at this node.
 class ReportedNode {
  public:
   // Client `answering` answers every question; 0: nobody does.
@@ -166,10 +167,11 @@ class ReportedNode {
       std::vector<cluster::ReportingHosts::Report> reports;
       for (const std::uint32_t client : reporting) {
         const Reporter reporter = Reporter::at({.ipv4 = client / 10}, client);
-        reports.push_back({reporter.host(), hearing_.answered_at(reporter)});
+        reports.push_back(
+            {reporter.host(), hearing_.last_of(reporter), client < 100 ? facts_.now_ns : kLongAgo});
       }
       facts_.reported = !reports.empty();
-      facts_.credit = hosts_.judge(reports, reach_.answered_at(), facts_.now_ns);
+      facts_.credit = hosts_.judge(reports, reach_, facts_.now_ns);
       if (reach_.turn(facts_) != ClientReach::Step::kAskClients) continue;
       ++facts_.pushed;
       if (answering == 0) continue;
@@ -183,7 +185,7 @@ class ReportedNode {
   ClientReach reach_{100 * kMillisecond};
   ClientReach::Facts facts_;
   cluster::ReportingHosts hosts_;
-  HearingClients hearing_;
+  ClientTimes hearing_;
 };
 
 TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
@@ -195,6 +197,28 @@ TEST(ClientReach, AHostBehindAFirewallDoesNotAccuseANodeWhoseClientsPause) {
     node.run_for(200 * kMillisecond, {70, 80}, 0);  // another host, which has not been refuted
     EXPECT_TRUE(node.has_yielded());
   }
+}
+
+TEST(ClientReach, AClientWithoutASessionMayBeginToReportDuringAPause) {
+  constexpr Nanoseconds kStepNs = 50 * kMillisecond;
+  for (Nanoseconds before_ns = 0; before_ns < 3 * kSecond; before_ns += kStepNs) {
+    for (Nanoseconds pause_ns = kStepNs; pause_ns < 2 * kSecond; pause_ns += kStepNs) {
+      ReportedNode node;
+      node.run_for(before_ns, {700}, 90);
+      node.run_for(pause_ns, {700}, 0);
+      ASSERT_FALSE(node.has_yielded()) << before_ns << " " << pause_ns;
+    }
+  }
+}
+
+TEST(ClientReach, AClientWithoutASessionIsBelievedAfterAWhileAndOnTrial) {
+  ReportedNode node;
+  node.run_for(2300 * kMillisecond, {700}, 0);
+  ASSERT_TRUE(node.has_yielded());
+  node.run_for(21 * kSecond, {}, 0);
+  ASSERT_FALSE(node.has_yielded());
+  node.run_for(200 * kMillisecond, {800}, 0);
+  EXPECT_TRUE(node.has_yielded());
 }
 
 TEST(ClientReach, AHostThatReportsOnlyNowAndThenIsRefutedToo) {
@@ -354,17 +378,6 @@ TEST(EtcdSpace, HistoryStaysFlatForAYear) {
       ASSERT_GE(revision - compacted, std::min(revision, space.revisions_kept()));
     }
   }
-}
-
-TEST(ReportRelay, AHostThatCannotReachOneHealthyNodeIsNotBelievedAboutAnother) {
-  cluster::ReportRelay relay;
-  EXPECT_TRUE(relay.passes_on({.host = 1, .node = 3}, 7, 0));
-  for (Nanoseconds now_ns = kSecond; now_ns <= 2 * kSecond; now_ns += 100 * kMillisecond)
-    EXPECT_TRUE(relay.passes_on({.host = 1, .node = 2}, 7, now_ns));
-  EXPECT_FALSE(relay.passes_on({.host = 1, .node = 3}, 7, 5 * kSecond));
-  EXPECT_TRUE(relay.passes_on({.host = 2, .node = 3}, 7, 5 * kSecond));
-  EXPECT_TRUE(relay.passes_on({.host = 1, .node = 2}, 7, 5 * kSecond));
-  EXPECT_TRUE(relay.passes_on({.host = 1, .node = 3}, 8, 6 * kSecond)) << "node 2 has yielded";
 }
 
 }  // namespace cluster_peers_test

@@ -1,5 +1,5 @@
-// HearingClients: when each client last showed that it hears this node. It is a cache, in which a
-// client may displace another. writer: the lcore; readers: any thread.
+// ClientTimes: when each client last did something at this node. It is a cache, in which a client
+// may displace another. writer: the lcore; readers: any thread.
 #pragma once
 
 #include <array>
@@ -36,7 +36,7 @@ struct Reporter {
   static std::uint64_t spread(std::uint64_t value) { return value * 0x9E37'79B9'7F4A'7C15; }
 };
 
-class HearingClients {
+class ClientTimes {
  public:
   void note(std::uint64_t client_life, Nanoseconds now_ns) {
     const std::uint64_t client = Reporter::client_of(client_life);
@@ -44,7 +44,7 @@ class HearingClients {
     entries_[client % kEntries].store(time | client, std::memory_order_relaxed);
   }
   // Up to 17 ms too early. kLongAgo if the client is unknown.
-  [[nodiscard]] Nanoseconds answered_at(Reporter reporter) const {
+  [[nodiscard]] Nanoseconds last_of(Reporter reporter) const {
     const std::uint64_t client = reporter.client();
     const std::uint64_t entry = entries_[client % kEntries].load(std::memory_order_relaxed);
     if (client == 0 || (entry & Reporter::kClientMask) != client) return kLongAgo;
