@@ -23,6 +23,7 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
     if (!fits(lock, head)) return;
     if (authority_.ownership.may_grant(now, lock) != Status::kOk ||
         !authority_.leases.covers_waiter(locks.claim(head).session)) {
+      claims_.waits.limit_try(head, now);
       return ledger_.vacancies.put_off(lock);
     }
     if (locks.claim(head).wait_kind == WaitKind::kParked) return claims_.waits.call(head, now);

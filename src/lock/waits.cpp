@@ -77,6 +77,13 @@ void Waits::unpark(std::uint32_t claim, std::uint8_t request_slot, Nanoseconds w
   set_deadline(claim, wait_ns, now);
 }
 
+void Waits::limit_try(std::uint32_t claim, const ClockReading& now) {
+  Claim& waiter = ledger_.locks.claim(claim);
+  if (waiter.wait_kind != WaitKind::kTry || now.state == ClockState::kLost) return;
+  waiter.wait_kind = WaitKind::kPlain;
+  set_deadline(claim, kCoverNs, now);
+}
+
 // The others keep their order, whatever their times say: the clock may have been set between them.
 void Waits::put_before_later(std::uint32_t claim) {
   LockTable& locks = ledger_.locks;

@@ -58,6 +58,9 @@ class Waits {
   // Turns a parked wait into a plain one, at the same place.
   void unpark(std::uint32_t claim, std::uint8_t request_slot, Nanoseconds wait_ns,
               const ClockReading& now);
+  // The early grant that a try-lock has waited for is gone, but the lock cannot be granted yet. The
+  // try-lock then waits as briefly as one that has found the lock free. Ignores other waits.
+  void limit_try(std::uint32_t claim, const ClockReading& now);
   // For the answer to a renewal. If it changes, the node has ended parked waits of the session.
   [[nodiscard]] std::uint32_t tell_evictions(std::uint32_t session) {
     evictions_of(session).is_told = true;
