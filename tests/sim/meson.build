@@ -74,6 +74,7 @@ foreach name, options : {
   'rumours_of_a_cut_off_node': '--seed 770104073 --nodes 7 --faults all --kept-locks --keep 1,5,7,13,17',
   'front_kills_left_children': '--seed 37997 --faults all --duration 20 --run',
   'try_outlasts_an_early_grant': '--seed 224 --faults all --kept-locks --advances',
+  'audit_between_two_reclaims': '--seed 111 --nodes 3 --faults all --resume --kept-locks',
 }
   test('sim_' + name, driftlock_sim, args: options.split(), suite: 'sim')
 endforeach

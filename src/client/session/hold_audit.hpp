@@ -54,6 +54,7 @@ class HoldAudit {
   bool is_offered_ = false;
   HoldDigest difference_ = 0;  // the node's minus ours, at the last renewal
   Nanoseconds compared_ns_ = kLongAgo;
+  OperationId last_reclaim_ = 0;  // at the last renewal
   std::optional<Listing> listing_;
   std::size_t repairs_ = 0;
 };

@@ -26,6 +26,8 @@ class LockMoves {
   void adopt(const MovingLock& lock, const LocalTime& now);
   // Reclaims that are not answered. A lock that leaves the backlog counts until its turn.
   [[nodiscard]] std::size_t adopting() const { return adopting_; }
+  // Changes with each reclaim that is queued.
+  [[nodiscard]] OperationId last_reclaim() const { return last_queued_; }
   // Takes the answer to a reclaim. True if this session holds the lock now, under `lease`.
   bool settle(const Flight& flight, const wire::Reply& reply,
               const std::shared_ptr<LeaseView>& lease, const LocalTime& now);
