@@ -113,7 +113,7 @@ class Reading(Case):
     def test_a_path_delay_counts_under_any_usual_name(self) -> None:
         def verdict(names: str, *options: str) -> Any:
             rows = [f"{1807000000 + k},{x},{9_000_000 + k % 7}" for k, x in enumerate(VALUES)]
-            return self.report([names, *rows], *options)["verdict"]
+            return self.report([names, *rows], *options)["reasons"]
         right = verdict("Time,Offset_ns,Path_Delay_ns")
         self.assertIn("path delay", json.dumps(right))
         for name in ("Path_Delay", "meanPathDelay", "PATHDELAY", "path delay", "MPD"):

@@ -289,6 +289,10 @@ class Storm {
                           completion.reply.status == wire::Status::kOk;
     // Nobody may serve the slot just now, or everybody be slow: that says nothing of the lock.
     if (!answered && !lost && session.asked_again++ < kAskedAgainMax) return ask_next(session);
+    // A query can overtake the reclaim of its lock.
+    if (answered && !lost && completion.reply.holders == 0 &&
+        (session.core->locks_moving() != 0 || session.asked_again++ == 0))
+      return ask_next(session);
     session.asked_again = 0;
     --session.queries;
     ++checked_;
