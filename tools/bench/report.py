@@ -19,6 +19,7 @@ from markdown_tables import as_html
 from report_tables import Result
 
 HERE = pathlib.Path(__file__).resolve().parent
+PAGES = HERE.parents[1] / "docs/performance.md", HERE.parents[1] / "README.md"
 MARKED = re.compile(r"(<!-- measured: ([\w-]+) -->).*?(<!-- end -->)", re.S)
 JSON = "{json}"  # in a command: the file for its results
 STYLE = ("body{font-family:sans-serif;max-width:60em;margin:auto} table{border-collapse:collapse;margin:1em 0} "
@@ -115,12 +116,11 @@ def write_page(out: pathlib.Path, machine: str, outcomes: dict[str, Outcome]) ->
 
 def write_docs(out: pathlib.Path, machine: str, outcomes: dict[str, Outcome]) -> None:
     """Fills the pages' `measured` blocks. A failed part loses its old figures, so that no page mixes two runs."""
-    top = HERE.parents[1]
     blocks = {"machine": [f"Machine: {machine}."]}
     for name, (_, tables, plot) in outcomes.items():
         blocks[name] = list(tables)
         if plot:
-            shutil.copyfile(out / plot.file, top / "docs/images" / plot.file)
+            shutil.copyfile(out / plot.file, HERE.parents[1] / "docs/images" / plot.file)
             blocks[f"{name}-plot"] = [f"![{plot.title}](images/{plot.file})"]
     blocks["peers"], blocks["programs"] = blocks["peers"][:1], blocks["peers"][1:]
     if blocks["headline"]:
@@ -129,7 +129,7 @@ def write_docs(out: pathlib.Path, machine: str, outcomes: dict[str, Outcome]) ->
     def filled(old: re.Match[str]) -> str:
         return "\n\n".join([old[1], *(blocks.get(old[2]) or ["Not measured."]), old[3]])
 
-    for page in top / "docs/performance.md", top / "README.md":
+    for page in PAGES:
         page.write_text(MARKED.sub(filled, page.read_text(encoding="utf-8")), encoding="utf-8")
 
 
@@ -146,10 +146,12 @@ def main() -> int:
     parser.add_argument("--output", type=pathlib.Path, help="a folder [BUILD/report]")
     scope = parser.add_mutually_exclusive_group()
     scope.add_argument("--only", nargs="+", choices=list(parts(HERE)))
-    scope.add_argument("--docs", action="store_true", help="also replace the figures in the manual and the README")
+    scope.add_argument("--docs", action="store_true", help="run the parts that the manual shows, and replace its figures")
     options = parser.parse_args()
     build = options.build.resolve()
-    chosen = {name: part for name, part in parts(build).items() if not options.only or name in options.only}
+    shown = [block[2] for page in PAGES for block in MARKED.finditer(page.read_text(encoding="utf-8"))]
+    names = shown if options.docs else options.only
+    chosen = {name: part for name, part in parts(build).items() if not names or name in names}
     for word in (word for part in chosen.values() for command in part.commands for word in command):
         if isinstance(word, pathlib.Path) and not word.suffix and not word.exists():
             parser.error(f"{word} is missing: run `sudo ./tools/test --suite bench && sudo ninja -C build`")
