@@ -146,7 +146,9 @@ void SourceList::follow_dispute(const Entry& entry, bool is_first) {
   if (jump.apart_ns == 0) return;
   dispute_->difference_ns += is_first ? jump.difference_ns : -jump.difference_ns;
   dispute_->doubt_ns += entry.sample->max_error_ns + jump.witness_error_ns;
-  if (std::abs(dispute_->difference_ns) <= 2 * dispute_->errors_ns) end_dispute();
+  // After a long silence, the oscillator's drift is part of the measured jump.
+  const bool is_exact = is_within(kCarriedNs, entry.last->ticks_after, entry);
+  if (is_exact && std::abs(dispute_->difference_ns) <= 2 * dispute_->errors_ns) end_dispute();
 }
 
 // A rough comparison replaces a precise one only if it contradicts it.

@@ -231,6 +231,26 @@ TEST(SourceIncidents, AStepThatOneSourceMakesFirstIsCounted) {
   EXPECT_NEAR(static_cast<double>(model.snapshot().jumped_ahead_ns), 1e8, 5e6);
 }
 
+TEST(SourceIncidents, TheOscillatorHidesTheRestOfAnOffsetAfterBothWereSilent) {
+  Rack rack(1);
+  rack.rate = 1.0 + 1e-4;  // 20 ms in 200 s
+  rack.ntp.error_ns = kMillisecond;
+  SourceList list({.first_is_phc = true});
+  list.add(std::make_unique<NicClock>(rack));
+  list.add(std::make_unique<KernelClock>(rack));
+  for (int i = 0; i < 100; ++i, rack.now_ns += kIntervalNs) {
+    if (i == 50) rack.ptp.off_ns = 300 * kMillisecond;
+    ASSERT_TRUE(list.sample().ok());
+  }
+  rack.now_ns += 200 * kSecond;
+  rack.ntp.answers = false;
+  rack.ptp.off_ns = 20 * kMillisecond;
+  for (int i = 0; i < 50; ++i, rack.now_ns += kIntervalNs) {
+    const Result<ClockSample> sample = list.sample();
+    ASSERT_TRUE(!sample.ok() || sample->max_error_ns >= rack.ptp.off_ns) << i;
+  }
+}
+
 TEST(SourceIncidents, AGrandmasterThatVouchesForTooLowAnOffsetIsChecked) {
   constexpr Nanoseconds kTaiNs = 1'000 * kSecond;
   const auto to_tai = [](Nanoseconds phc_ns, Nanoseconds offset_ns, bool has_kernel) {
