@@ -146,7 +146,7 @@ def main() -> int:
     parser.add_argument("--output", type=pathlib.Path, help="a folder [BUILD/report]")
     scope = parser.add_mutually_exclusive_group()
     scope.add_argument("--only", nargs="+", choices=list(parts(HERE)))
-    scope.add_argument("--docs", action="store_true", help="run the parts that the manual shows, and replace its figures")
+    scope.add_argument("--docs", action="store_true", help="measure and replace the manual's figures")
     options = parser.parse_args()
     build = options.build.resolve()
     shown = [block[2] for page in PAGES for block in MARKED.finditer(page.read_text(encoding="utf-8"))]
