@@ -52,7 +52,6 @@ void Member::act_as_member(const ClockReading& now) {
   if (context_.yielding != Yielding::kNo) giver_.begin_yield(now);
   take_over_.consider(giver_.moves().owners(view_.map()), now);
   giver_.consider_move(now);
-  std::erase_if(removed_, [&](NodeId node) { return try_removal(node, now); });
 }
 
 void Member::answered(const CoordinatorAnswer& answer) {
@@ -170,6 +169,8 @@ void Member::applied(const PendingRequest& asked, std::int64_t revision, const C
       [[fallthrough]];
     case Purpose::kRenew:
       tenure_.record_was_written(asked, revision, now);
+      // The coordinator answers now, and the renewals pace the attempts.
+      std::erase_if(removed_, [&](NodeId node) { return try_removal(node, now); });
       return;
     case Purpose::kTakeOver:
       context_.counters.take_overs += asked.taken;
@@ -203,16 +204,19 @@ void Member::remove(NodeId node) {
   tenure_.quorum().remove(node);
 }
 
-// False while that node has slots or standing: it would no longer be asked for promises.
+// True if the order has ended: the record is gone, or the node runs again. A request alone does not
+// end it, because any change of the map makes the request fail. The record must stay while the node
+// has slots or standing, or the node would no longer be asked for promises.
 bool Member::try_removal(NodeId node, const ClockReading& now) {
   const auto peer = view_.peers().find(node);
   if (peer == view_.peers().end() || seems_alive(peer->second, now)) return true;
-  if (view_.map().count_of(node) != 0 || now.tai.earliest <= peer->second.record.stands_until())
+  if (!context_.is_member() || view_.map().count_of(node) != 0 ||
+      now.tai.earliest <= peer->second.record.stands_until())
     return false;
   CoordinatorRequest& request = requests_.ask(Purpose::kRemove, now);
   request.expected.push_back({context_.keys.node(node), peer->second.mod_revision});
   request.deletes = {context_.keys.node(node)};
-  return true;
+  return false;
 }
 
 }  // namespace driftlock::cluster

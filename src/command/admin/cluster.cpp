@@ -245,14 +245,17 @@ int check_drained_node(const ClusterSettings& settings, const json& question,
                          action + "` at node " + text(question, "node"));
 }
 
-// A node refuses to remove a peer for a few seconds after that peer's death. It also needs a moment
-// to learn that a peer has stopped.
+// A node refuses to remove a dead peer until its slots are taken over, and for a few seconds more.
+// It also needs a moment to learn that a peer has stopped.
 AdminAnswer ask_when_due(const ClusterSettings& settings, const json& question,
                          const Report& report) {
+  const auto began = std::chrono::steady_clock::now();
   AdminAnswer answer = ask_admin(settings, question);
   bool has_noted = false;
   for (int tries_left = 16;
        answer.reason() == "too_soon" || (answer.reason() == "still_there" && tries_left-- > 0);) {
+    if (std::chrono::steady_clock::now() - began >= std::chrono::nanoseconds(settings.wait_ns))
+      break;
     if (answer.reason() == "too_soon" && !std::exchange(has_noted, true))
       report.note("waiting until the node can be removed safely");
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
@@ -356,7 +359,7 @@ void add_cluster_command(CommandSyntax& parent) {
   line.suggest({"nodes", "slots", "epochs", "where", "busiest", "settled", "drain", "undrain",
                 "move", "remove", "rotate-key"});
   line.duration("--wait", own.wait_ns,
-                "the longest wait of settled [forever] and of rotate-key [60s]");
+                "the longest wait of settled and remove [forever], and of rotate-key [60s]");
   line.flag("--clocks", own.clocks, "everyone's clocks instead");
   add_init_command(line);
   add_node_command(line);

@@ -132,8 +132,8 @@ json remove(ClusterThread& cluster, std::int64_t id) {
     if (line.alive || node == report.self)
       return {{"error", who + " runs: stop it first"}, {"reason", "still_there"}};
     if (line.slots != 0 && report.serving && std::ranges::count(report.awaited, node) == 0)
-      return {{"error", who + " still owns slots: repeat the command once they are taken over"},
-              {"reason", "still_there"}};
+      return {{"error", who + " still owns slots, which the other nodes have yet to take over"},
+              {"reason", "too_soon"}};
     is_known = true;
   }
   if (!is_known) return {{"error", "there is no " + who}, {"reason", "no_such_node"}};

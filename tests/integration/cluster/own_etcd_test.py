@@ -150,9 +150,9 @@ def lose_the_majority(service: Service) -> list[Machine]:
     survivor.etcd.stop(30)
     survivor.start_etcd()
     for each in dead:
-        until("it is removed", lambda each=each: "removing" in survivor.ask("cluster", "remove", each.number))
-        until("it is gone", lambda each=each: each.address not in str(survivor.ask("cluster")["nodes"]))
+        survivor.run("driftlock", "cluster", "remove", each.number)
     settle([survivor])
+    assert [each["node"] for each in survivor.ask("cluster")["nodes"]] == [survivor.number]
     assert tokens(survivor) == before
     return [survivor, *dead]
 

@@ -123,12 +123,9 @@ class InstalledOperator:
         survivor.run("touch", f"{HOME}/alone")
         survivor.etcd.stop(30)
         survivor.start_etcd()
-
-        def remove_lost():
-            for node in nodes:
-                survivor.ask("cluster", "remove", node)
-            return all(each["node"] not in nodes for each in survivor.ask("cluster")["nodes"])
-        until("they are gone", remove_lost)
+        for node in nodes:
+            time.sleep(self.random.choice((0, 0, 3, 12)))  # etcd may be back, and the survivor may serve
+            survivor.run("driftlock", "cluster", "remove", node)
         self.running = [survivor]
         settle(self.running)
         for machine in lost:

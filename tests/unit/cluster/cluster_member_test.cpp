@@ -144,6 +144,23 @@ TEST(ClusterMember, TwoDeadNodesAreRemovedAtOnce) {
   EXPECT_TRUE(world.run(20 * kSecond, [&] { return world.member(0).peers().empty(); }));
 }
 
+// The take-over of the second node changes the map while the first node's removal is under way.
+TEST(ClusterMember, OneOrderRemovesANodeThatStillOwnsSlots) {
+  for (Nanoseconds away_ns = kSecond; away_ns < 20 * kSecond; away_ns += 1700 * kMillisecond) {
+    SCOPED_TRACE(away_ns);
+    ClusterWorld world(3);
+    settle(world);
+    world.node(1).running = world.node(2).running = false;
+    world.node(0).reaches_store = false;
+    world.run(away_ns);
+    world.node(0).reaches_store = true;
+    world.member(0).remove(2);
+    world.member(0).remove(3);
+    EXPECT_TRUE(world.run(60 * kSecond, [&] { return world.member(0).peers().empty(); }));
+    EXPECT_EQ(world.served(0), kSlotCount);
+  }
+}
+
 TEST(ClusterMember, ADrainedNodeHandsOverAndLeaves) {
   ClusterWorld world(3);
   settle(world);
