@@ -5,6 +5,7 @@ usage: WORK=DIR ACTOR_C=PROGRAM LIBRARY=FILE first_hour_test.py DRIFTLOCKD DRIFT
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -104,6 +105,18 @@ def case_first_errors_name_the_next_step(service):
     for library in LIBRARIES:
         assert "WrongArgument" in run(*python(library, HOLDS, "job"), code=1, DRIFTLOCK_SERVER="http://127.0.0.1")
     assert "--hold-min" in run(sys.argv[2], "help", "run") and "dev" in run(sys.argv[2], "help")
+
+
+def case_a_refusal_is_named_although_another_node_is_down(service):
+    service.start_etcd()
+    service.etcd.stop(30)
+    service.start(2)
+    go(WORK, "build", "-o", WORK / "first_hour_holder", "./examples/holder")
+    programs = [[sys.argv[2], "lock"], python("none", HOLDS), [WORK / "first_hour_holder"], C_HOLDER]
+    os.environ.update(DRIFTLOCK_SERVER="127.0.0.1:4780,127.0.0.2:4780",
+                      DRIFTLOCK_KEY_FILE=str(service.folder / "client"))
+    for user in [service.enter_context(Talker([*each, "job"])) for each in programs]:
+        assert user.wait() != 0 and re.search("not[ _]ready", user.output), user.output
 
 
 def case_doctor_judges_a_client_as_a_client(service):

@@ -110,7 +110,7 @@ Status Client::wait_until_open() {
   leave_will();
   if (core_.is_open()) return done();
   const std::string who = options_.node_name;
-  if (const auto refusal = core_.primary().open_refusal()) {
+  if (const auto refusal = core_.open_refusal()) {
     if (refusal == wire::Status::kNotReady) {
       return Error{who + " refuses a session: not_ready; `driftlock doctor` at that node says why"};
     }

@@ -92,6 +92,13 @@ class ClusterCore {
     return router_.fetch().lacks_map();
   }  // a node uses a newer map
   [[nodiscard]] std::size_t locks_held() const;
+  // Why a node has refused its last open, if any node has.
+  [[nodiscard]] std::optional<wire::Status> open_refusal() const {
+    for (const auto& link : router_.links()) {
+      if (const auto refusal = link->core().open_refusal()) return refusal;
+    }
+    return std::nullopt;
+  }
   // Whether any node has answered its last open with this status.
   [[nodiscard]] bool is_refused_with(wire::Status status) const {
     return std::ranges::any_of(router_.links(), [status](const auto& link) {
