@@ -1,5 +1,7 @@
 // `driftlock cluster add`: asks a node for the cluster's options and keys, and writes the files of
 // a further node.
+#include <unistd.h>
+
 #include <array>
 #include <nlohmann/json.hpp>
 
@@ -163,6 +165,15 @@ int cluster_add_command(const AddSettings& settings, const Report& report) {
   wish.assignments.insert(wish.assignments.begin(), inherited.assignments.begin(),
                           inherited.assignments.end());
   if (wish.directory.empty()) wish.directory = "cluster-node" + std::to_string(id.value());
+  // Another directory would not help: two machines would get the same id.
+  if (settings.node_id == 0 && settings.wish.directory.empty() &&
+      access(wish.directory.c_str(), F_OK) == 0) {
+    return report.fail(
+        kExitUsage, "directory",
+        formatted("%s exists. Start node %zu first, or add a further node with --id %zu. If those "
+                  "files are not in use, delete them",
+                  wish.directory.c_str(), id.value(), id.value() + 1));
+  }
   const Status absolute = make_absolute(wish.directory);
   const Result<ClusterPlan> plan = absolute.ok()
                                        ? plan_new_node(wish, heritage_of(files.value(), id.value()))

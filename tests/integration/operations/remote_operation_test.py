@@ -54,7 +54,7 @@ class Operator:
             ["ip", "netns", "exec", self.desk.name, COMMAND, "--config", self.folder / "operator/client.toml",
              "--timeout", timeout, *(["--key-file", self.service.folder / key] if key else []),
              *(["--admin", f"tls://10.79.0.{at}"] if at else []), *map(str, words)],
-            capture_output=True, text=True, timeout=120)
+            capture_output=True, text=True, timeout=120, cwd=self.service.folder)
 
     def ask(self, *words, **how):
         ended = self.call("--json", *words, **how)
@@ -127,8 +127,9 @@ def case_every_task_and_no_lock_lost(service):
     operator.start(3)
 
     assert "runs at" in operator.call("cluster", "add", "10.79.0.1").stderr
-    assert operator.ask("cluster", "add", "10.79.0.4", "--in-place", "-o", service.folder / "added")["node"] == 4
-    operator.start(4, service.folder / "added")
+    assert operator.ask("cluster", "add", "10.79.0.4", "--in-place")["node"] == 4
+    assert "add a further node with --id 5" in operator.call("cluster", "add", "10.79.0.5").stderr
+    operator.start(4, service.folder / "cluster-node4")
     operator.settle()
     operator.check_keys(4)
     assert operator.slots()[4] > 200
