@@ -36,9 +36,13 @@ Problems why_not_serving(const ClusterReport& report, const ClockReading& now) {
        report.has_ended
            ? "give each machine its own cluster.node_id"
            : "if this lasts, check that etcd and the other nodes run: `driftlock doctor`. If "
-             "machines are lost, follow the manual's page `Recovering`"}};
+             "machines are lost, see docs/recover.md"}};
   for (const ClusterReport::NodeLine& node : report.nodes) {
-    if (!node.alive && !is_heard(node, now)) problems.push_back(silence_of(node));
+    if (node.alive || is_heard(node, now)) continue;
+    problems.push_back(silence_of(node));
+    problems.back().remedy =
+        "start it, or check its clock and network; if it is gone for good, see \"The majority is "
+        "lost\" in docs/recover.md";
   }
   return problems;
 }
