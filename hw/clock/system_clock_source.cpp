@@ -103,8 +103,8 @@ Result<ClockSample> judge_kernel_clock(const SystemClockOptions& options,
   if (!options.trust_unsynchronized) {
     return Error{
         "the kernel's clock is not synchronized (STA_UNSYNC): run chrony (with `rtcsync`, or set "
-        "clock.source = \"chrony\") or ptp4l with phc2sys, or, on one machine alone, set "
-        "clock.trust_unsynchronized and its assumed error"};
+        "clock.source = \"chrony\") or ptp4l with phc2sys, or, if all nodes run on one machine, "
+        "set clock.trust_unsynchronized and its assumed error"};
   }
   sample.max_error_ns = options.assumed_error_ns;
   sample.estimated_error_ns = options.assumed_error_ns / 3;
