@@ -208,10 +208,10 @@ void Member::remove(NodeId node) {
 // end it, because any change of the map makes the request fail. The record must stay while the node
 // has slots or standing, or the node would no longer be asked for promises.
 bool Member::try_removal(NodeId node, const ClockReading& now) {
+  if (!context_.is_member() || now.state == ClockState::kLost) return false;
   const auto peer = view_.peers().find(node);
   if (peer == view_.peers().end() || seems_alive(peer->second, now)) return true;
-  if (!context_.is_member() || view_.map().count_of(node) != 0 ||
-      now.tai.earliest <= peer->second.record.stands_until())
+  if (view_.map().count_of(node) != 0 || now.tai.earliest <= peer->second.record.stands_until())
     return false;
   CoordinatorRequest& request = requests_.ask(Purpose::kRemove, now);
   request.expected.push_back({context_.keys.node(node), peer->second.mod_revision});

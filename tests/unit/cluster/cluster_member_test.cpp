@@ -161,6 +161,22 @@ TEST(ClusterMember, OneOrderRemovesANodeThatStillOwnsSlots) {
   }
 }
 
+TEST(ClusterMember, AnOrderToRemoveOutlastsALostClock) {
+  for (Nanoseconds after_ns = 0; after_ns < 40 * kMillisecond; after_ns += kMillisecond) {
+    SCOPED_TRACE(after_ns);
+    ClusterWorld world(3);
+    settle(world);
+    world.node(1).running = world.node(2).running = false;
+    ASSERT_TRUE(world.run(20 * kSecond, [&] { return world.served(0) == kSlotCount; }));
+    world.run(after_ns);  // a renewal may be under way
+    world.member(0).remove(2);
+    world.node(0).has_lost_clock = true;
+    world.run(20 * kMillisecond);
+    world.node(0).has_lost_clock = false;
+    EXPECT_TRUE(world.run(20 * kSecond, [&] { return !world.member(0).peers().contains(2); }));
+  }
+}
+
 TEST(ClusterMember, ADrainedNodeHandsOverAndLeaves) {
   ClusterWorld world(3);
   settle(world);

@@ -30,6 +30,7 @@ class ClusterWorld {
     bool reaches_store = true;
     bool reaches_peers = true;
     bool uses_other_store = false;
+    bool has_lost_clock = false;
     bool knows_vouching = true;      // false: its messages are those of an earlier release
     Nanoseconds clock_error_ns = 0;  // within half_width
     Nanoseconds doubt_ns = 0;        // on top of every node's half width
@@ -109,6 +110,7 @@ class ClusterWorld {
   }
 
   [[nodiscard]] ClockReading reading(const Node& node) const {
+    if (node.has_lost_clock) return {};
     ClockReading reading;
     reading.tai = Interval::around(now_ns + node.clock_error_ns, half_width_ns + node.doubt_ns);
     reading.state = ClockState::kSync;
