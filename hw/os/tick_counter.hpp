@@ -11,8 +11,12 @@
 
 namespace driftlock {
 
+// The count is not older than anything that this thread has read before. Without the fence, the
+// processor reads its counter while an earlier load still waits for memory, so the count could
+// precede the message or the sample that it dates.
 [[nodiscard]] inline std::uint64_t read_ticks() {
 #if defined(__x86_64__)
+  _mm_lfence();
   return __builtin_ia32_rdtsc();
 #else
   timespec now{};

@@ -2,8 +2,10 @@
 
 #include <unistd.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
+#include <future>
 
 #include "hw/clock/clock_segment.hpp"
 #include "hw/os/tick_counter.hpp"
@@ -54,6 +56,35 @@ TEST(ClockSegment, IsReadThroughTheCInterface) {
   writer.value().reset();
   EXPECT_EQ(driftlock_clock_now(clock, &now), -1);  // the node went away and said so
   EXPECT_FALSE(std::filesystem::exists(path));
+  driftlock_clock_close(clock);
+}
+
+// Two threads tell each other times that have certainly passed. A processor that waits for such a
+// value from memory would read its counter meanwhile, unless it is fenced.
+TEST(ClockSegment, NoReadingEndsBeforeATimeThatItsThreadKnowsToHavePassed) {
+  const std::string path = path_of("order");
+  auto writer = ClockSegmentWriter::create(path);
+  ASSERT_TRUE(writer.ok()) << writer.error().message;
+  ClockSnapshot exact = snapshot_at(5'000 * kSecond);
+  exact.hard_earliest_ns = exact.hard_latest_ns = exact.anchor_tai_ns;
+  exact.min_tai_ns_per_tick = exact.max_tai_ns_per_tick = exact.tai_ns_per_tick;
+  writer.value()->publish(exact);
+  driftlock_clock* clock = driftlock_clock_open(path.c_str(), nullptr, 0);
+  ASSERT_NE(clock, nullptr);
+  std::atomic<Nanoseconds> passed_ns = 0;
+  const auto count_false_bounds = [&] {
+    int count = 0;
+    for (int i = 0; i < 2'000'000; ++i) {
+      const Nanoseconds known_ns = passed_ns.load();
+      driftlock_clock_reading now{};
+      if (driftlock_clock_now(clock, &now) != 0 || now.latest_ns < known_ns) ++count;
+      passed_ns.store(now.earliest_ns);
+    }
+    return count;
+  };
+  std::future<int> other = std::async(std::launch::async, count_false_bounds);
+  EXPECT_EQ(count_false_bounds(), 0);
+  EXPECT_EQ(other.get(), 0);
   driftlock_clock_close(clock);
 }
 
