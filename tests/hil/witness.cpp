@@ -56,11 +56,18 @@ Exchange* map_memory(const char* path) {
   return static_cast<Exchange*>(memory);
 }
 
+// QEMU leaves a guest's load fence out, so the host's processor may read its counter ahead of the
+// load before it. It cannot run ahead by as many instructions as this loop has.
+std::uint64_t ticks_after_load() {
+  for (int i = 0; i < 256; ++i) asm volatile("" ::: "memory");
+  return driftlock::read_ticks();
+}
+
 int lead(Exchange& exchange) {
   while (true) {
     const std::uint64_t asked = exchange.asked.load();
     if (asked == exchange.answered.load()) continue;
-    exchange.ticks.store(driftlock::read_ticks());
+    exchange.ticks.store(ticks_after_load());
     exchange.answered.store(asked);
   }
 }
@@ -74,7 +81,7 @@ int follow(Exchange& exchange, int count) {
     exchange.asked.store(++number);
     while (exchange.answered.load() != number) {
     }
-    const std::uint64_t after = driftlock::read_ticks();
+    const std::uint64_t after = ticks_after_load();
     const std::uint64_t leader = exchange.ticks.load();
     least = std::max(least, static_cast<std::int64_t>(leader - after));
     most = std::min(most, static_cast<std::int64_t>(leader - before));
