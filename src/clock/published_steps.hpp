@@ -26,15 +26,19 @@ namespace driftlock {
 class PublishedSteps {
  public:
   // Also counts a step from before the first snapshot. `expected` tells what the clock would show
-  // now without one.
-  void continue_from(std::function<Interval()> expected) { expected_ = std::move(expected); }
+  // now without one. `ticks` reads the counter; without it, "now" is the snapshot's anchor.
+  void continue_from(std::function<Interval()> expected,
+                     std::function<std::uint64_t()> ticks = nullptr) {
+    expected_ = std::move(expected);
+    ticks_ = std::move(ticks);
+  }
   // Sets `published.jumped_ahead_ns`. `own` is the same snapshot before its adjustment.
   void count(const ClockSnapshot& own, ClockSnapshot& published) {
     const ClockReading now = read_clock(published, published.anchor_ticks);
     if (now.state != ClockState::kLost) {
       const Nanoseconds own_ns = own.jumped_ahead_ns - std::exchange(own_ns_, own.jumped_ahead_ns);
       if (const auto expected = std::exchange(expected_, nullptr)) {
-        count_gap(expected(), now.tai);
+        count_before_first(expected(), published);
       } else if (!seen_) {
         sum_ns_ += own_ns;
       } else {
@@ -68,6 +72,11 @@ class PublishedSteps {
     return {carried(seen.best_earliest, ticks).earliest, carried(seen.best_latest, ticks).latest};
   }
 
+  // The counter is read after `expected`, or the time since the sample would count as a step back.
+  void count_before_first(const Interval& expected, const ClockSnapshot& published) {
+    count_gap(expected, read_clock(published, ticks_ ? ticks_() : published.anchor_ticks).tai);
+  }
+
   void count_since(const Seen& seen, std::uint64_t ticks, const Interval& found,
                    Nanoseconds own_ns) {
     // A small step hides in a bound that has covered both times.
@@ -98,6 +107,7 @@ class PublishedSteps {
   }
 
   std::function<Interval()> expected_;
+  std::function<std::uint64_t()> ticks_;
   std::optional<Seen> seen_;
   Nanoseconds own_ns_ = 0;  // the source's count at the last snapshot with a bound
   Nanoseconds sum_ns_ = 0;

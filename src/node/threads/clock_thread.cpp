@@ -142,6 +142,10 @@ void ClockThread::stop() {
   recorder_.close();
 }
 
+void ClockThread::continue_from(std::function<Interval()> expected) {
+  steps_.continue_from(std::move(expected), read_ticks);
+}
+
 ClockReading ClockThread::now() const {
   return read_clock(published_.load(), read_ticks());
 }

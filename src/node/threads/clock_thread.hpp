@@ -53,9 +53,7 @@ class ClockThread {
   // Changes every snapshot between own() and published(); before start().
   void adjust_by(std::function<void(ClockSnapshot&)> adjust) { adjust_ = std::move(adjust); }
   // See PublishedSteps::continue_from(); before start().
-  void continue_from(std::function<Interval()> expected) {
-    steps_.continue_from(std::move(expected));
-  }
+  void continue_from(std::function<Interval()> expected);
   void start();  // the first sample is taken before it returns
   void stop();
 

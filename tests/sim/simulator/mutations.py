@@ -87,8 +87,8 @@ MUTATIONS = [
     ("lease-follows-the-clock-back", "a client's lease lasts an hour longer where the node's clock is set back", [
         ("src/client/session/session_lease.cpp", "  if (afresh) {", "  if (afresh && MUTANT) {\n  } else if (afresh) {")]),
     ("clock-set-meanwhile-ignored", "a restarted node takes the lease ends on its disk by a clock that was set since", [
-        ("src/clock/published_steps.hpp", "        count_gap(expected(), now.tai);",
-         "        if (!MUTANT) count_gap(expected(), now.tai);")]),
+        ("src/clock/published_steps.hpp", "        count_before_first(expected(), published);",
+         "        if (!MUTANT) count_before_first(expected(), published);")]),
     ("long-leases-forgotten", "a restarted node does not know of leases that were longer than usual", [
         (SINGLE, "before.horizon.of(slot)}", "MUTANT ? before.horizon.of_all() : before.horizon.of(slot)}")]),
     ("long-lease-in-any-slot", "a long session is granted a lock before the disk has its slot", [

@@ -43,6 +43,29 @@ TEST_F(Steps, CountOnceWhetherTheSourceStepsFirstOrLast) {
   EXPECT_NEAR(count_s(0, near(0)), 0.004, 0.001);
 }
 
+// The thread stands still between its first sample and the comparison, or within the comparison.
+TEST(StepsBeforeTheStart, NoPauseCountsAsAStepBack) {
+  constexpr Nanoseconds kSampledNs = 100'000 * kSecond;
+  for (const Nanoseconds step_ns : {-900 * kSecond, Nanoseconds{0}, 900 * kSecond}) {
+    for (Nanoseconds pause_ns = kMicrosecond; pause_ns <= 10 * kSecond; pause_ns *= 10) {
+      for (const Nanoseconds within_ns : {Nanoseconds{0}, pause_ns}) {
+        const Nanoseconds now_ns = kSampledNs + pause_ns;
+        PublishedSteps steps;
+        steps.continue_from([&] { return Interval::around(now_ns, kMicrosecond); },
+                            [&] { return static_cast<std::uint64_t>(now_ns + within_ns); });
+        ClockSnapshot sampled{.anchor_ticks = kSampledNs,
+                              .hard_earliest_ns = kSampledNs + step_ns - kMicrosecond,
+                              .hard_latest_ns = kSampledNs + step_ns + kMicrosecond,
+                              .lost_ns = 250 * kMillisecond,
+                              .state = ClockState::kSync};
+        steps.count(ClockSnapshot(sampled), sampled);
+        EXPECT_GE(sampled.jumped_ahead_ns, step_ns) << pause_ns;
+        EXPECT_LE(sampled.jumped_ahead_ns, step_ns + within_ns + 3 * kMicrosecond) << pause_ns;
+      }
+    }
+  }
+}
+
 TEST_F(Steps, ASmallOneCountsAlthoughTheBoundHasCoveredIt) {
   constexpr Nanoseconds kStepNs = 200 * kMillisecond;
   EXPECT_EQ(count_s(0, {-kMillisecond, kStepNs}), 0.0);
