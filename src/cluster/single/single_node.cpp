@@ -104,7 +104,7 @@ SingleNode::SingleNode(SingleStart start, std::vector<EngineAccess> lcores, Sing
   node_.hold_back(true);
 }
 
-void SingleNode::fill_store(const ClockNow& now) {
+void SingleNode::fill_store(const ClockNow& now, const Uptime& uptime) {
   EarlierLeases& before = start_->leases;
   before.date(now);
   SlotMap map{.version = start_->record.incarnation, .slots = {}, .has_kept = true};
@@ -114,7 +114,7 @@ void SingleNode::fill_store(const ClockNow& now) {
   store_.put(keys.map(), encode(map));
   store_.put(keys.map_written(), std::to_string(now.latest().ns));  // its times are steady already
   store_.put(keys.identity(kSingleId), encode(kSingleIdentity));
-  store_.load(std::exchange(start_->kept, {}), now, host_.uptime(), start_->epochs_skipped);
+  store_.load(std::exchange(start_->kept, {}), now, uptime, start_->epochs_skipped);
   is_filled_ = true;
 }
 
@@ -146,11 +146,14 @@ bool SingleNode::take_answers() {
 }
 
 std::optional<KeptWrite> SingleNode::turn() {
+  // A pause between the uptime and the clock must prolong kept locks, not shorten them. So the
+  // uptime is read first for loading the file, and last for writing it.
+  const Uptime up_before = host_.uptime();
   const ClockReading reading = host_.now();
   if (reading.state == ClockState::kLost && !is_filled_) return std::nullopt;
   const std::optional<ClockNow> now =
       reading.state == ClockState::kLost ? std::nullopt : std::optional(ClockNow(reading));
-  if (!is_filled_) fill_store(*now);
+  if (!is_filled_) fill_store(*now, up_before);
   if (now) keep_horizon_ahead(*now);
   for (bool has_news = true; has_news;) {
     static_cast<void>(take_answers());

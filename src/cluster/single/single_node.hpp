@@ -76,7 +76,7 @@ class SingleNode final : private ClusterHost {
     host_.remember({past.epoch, 0, past.tokens_end, past.has_joined});
   }
 
-  void fill_store(const ClockNow& now);
+  void fill_store(const ClockNow& now, const Uptime& uptime);
   void await_former_sessions(const ClockNow& now);
   void keep_horizon_ahead(const ClockNow& now);
   [[nodiscard]] bool take_answers();

@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <functional>
 #include <set>
 
+#include "src/cluster/kept/kept_record.hpp"
 #include "tests/unit/lock/engine_fixture.hpp"
 
 namespace driftlock::test {
@@ -15,7 +17,11 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
  protected:
   SingleNodeTest() { start(); }
 
-  [[nodiscard]] ClockReading now() const override { return reading(); }
+  [[nodiscard]] ClockReading now() const override {
+    const ClockReading read = reading();
+    if (const auto happens = std::exchange(after_next_reading_, nullptr)) happens();
+    return read;
+  }
   [[nodiscard]] cluster::Uptime uptime() const override { return {1, now_ns_ - kStart}; }
   void log(const cluster::Note& note) override { ADD_FAILURE() << note.text; }
   [[nodiscard]] SteadyInstant disk_horizon() const override { return plan_->usual(); }
@@ -85,6 +91,7 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
            now_ns_;
   }
 
+  mutable std::function<void()> after_next_reading_;
   std::uint32_t epoch_ = 0;
   LeaseHorizon disk_;
   bool disk_fails_ = false;
@@ -97,6 +104,30 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
   std::optional<HorizonPlan> plan_;
   std::optional<cluster::SingleNode> single_;
 };
+
+TEST_F(SingleNodeTest, APauseDuringTheStartShortensNoKeptLock) {
+  StoredHold hold;
+  hold.key.assign("kept");
+  hold.permits = hold.permits_max = 1;
+  hold.token = 1;
+  hold.until_ns = now_ns_ + 100 * kSecond;
+  cluster::SingleStart found{.record = {},
+                             .leases = {},
+                             .kept = {reading().tai.earliest, uptime(), {cluster::encode(hold)}},
+                             .rosters = {}};
+  EngineOptions options = small_options();
+  options.kept_max = 16;
+  options.epoch = found.record.incarnation = 7;
+  Engine engine(options, keyring_, std::pmr::new_delete_resource());
+  std::unique_ptr<Duties> duties;
+  cluster::SingleNode single(std::move(found), {access_to(engine, duties)}, *this);
+  after_next_reading_ = [this] { now_ns_ += 3 * kSecond; };
+  const std::optional<cluster::KeptWrite> write = single.turn();
+  ASSERT_TRUE(write);
+  const auto file = cluster::decode_kept_content(write->head + write->batch);
+  ASSERT_EQ(file->records.size(), 1U);
+  EXPECT_GE(cluster::decode_stored_hold(file->records.front())->until_ns, hold.until_ns);
+}
 
 TEST_F(SingleNodeTest, AfterACrashOnlyTheNamesOfItsClientsWait) {
   Client client = open();
