@@ -147,6 +147,7 @@ class FastPath {
   std::uint64_t sealed_ = 0;  // datagrams that have left encrypted
   TokenBucket hints_;
   std::uint64_t received_ticks_ = 0;  // the stamp that the burst's RequestContext was read at
+  Nanoseconds polled_latest_ns_ = 0;  // the whole burst had arrived by this time
   SpscRing<EngineTask*> tasks_{64};
   EngineTask* current_task_ = nullptr;
   SpscRing<SessionOrder> orders_{4096};

@@ -35,6 +35,7 @@ std::size_t FastPath<P, C, O>::poll() {
   context.now = now;
   context.received = now;
   received_ticks_ = now_ticks;
+  polled_latest_ns_ = now.tai.latest;
   for (std::size_t i = 0; i < received; ++i) serve(i, context, view);
   send_outgoing();
 
@@ -269,8 +270,13 @@ void FastPath<P, C, O>::finish(const Datagram& datagram, const SecretKey& key, b
                                const ClockReading& received) {
   wire::Header& header = wire::overlay<wire::Header>(datagram.payload);
   header.time_ns = received.tai.middle();
+  // A client's lease rests on the bound's end. That end reaches to the poll, because a receive
+  // stamp is early if the clock that made it has just been set. No port passes on a stamp that is
+  // over a second early, so a longer wait need not make the error unknown.
+  const Nanoseconds to_poll_ns = saturating_add(polled_latest_ns_, -header.time_ns);
   header.error_ns = static_cast<std::uint32_t>(
-      std::min<Nanoseconds>(received.tai.half_width(), wire::kUnknownError));
+      std::max(std::min<Nanoseconds>(received.tai.half_width(), wire::kUnknownError),
+               std::min<Nanoseconds>(to_poll_ns, wire::kUnknownError - 1)));
   header.clock_state = static_cast<std::uint8_t>(received.state);
   const unsigned steps = (header.stamp_source & wire::kStepUnit) * engine_.clock_steps();
   header.stamp_source =

@@ -21,6 +21,7 @@ OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "advance-lapsed-and-kept": "--advances --faults reorder,loss --often 5",
     "clock-set-meanwhile-ignored": "--faults node-crash,source-step --often 3 --kept-locks",
     "timed-out-release-forgotten": "--faults partition,oneway --often 3 --resume",
+    "stamp-believed": "--faults partition,oneway --often 3 --early-stamps",
     "torn-copy-believed": "--faults node-crash,client-pause --often 3",
     "fallback-unrecorded": "--faults node-crash,client-pause,disk-stall --often 6",
     "reboot-trusts-clock": "--faults node-crash,client-pause --often 4 --wrong-reboots",

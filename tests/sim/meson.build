@@ -22,6 +22,8 @@ searches = {
   'lost_state_1': [30, 500, '--nodes 1 --faults all --lose-state --advances'],
   'lost_state_3': [15, 500, '--nodes 3 --faults all --lose-state --kept-locks'],
   'map_at_open': [10, 200, '--nodes 3 --faults all --map-at-open'],
+  'early_stamps_1': [30, 500, '--nodes 1 --faults all --early-stamps --resume --advances'],
+  'early_stamps_3': [10, 150, '--nodes 3 --faults all --early-stamps'],
   'many_moves': [10, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
   'resume_1': [30, 300, '--nodes 1 --faults all --resume --predict act'],

@@ -1084,7 +1084,7 @@ func decodeQueryReply(in []byte) (r queryReply) {
 	return r
 }
 
-// timeReply: The node's clock when the request arrived.
+// timeReply: The node's clock when it read the request.
 type timeReply struct {
 	source     uint32
 	earliestNs int64

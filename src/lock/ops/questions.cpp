@@ -16,9 +16,9 @@ void Questions::tell(std::uint32_t session, const wire::Request& request, std::u
   switch (request.op) {
     case Op::kTime: {
       auto& time = wire::as<wire::TimeReply>(reply);
-      time.earliest_ns = context.received.tai.earliest;
-      time.latest_ns = context.received.tai.latest;
-      time.sigma_ns = static_cast<std::uint64_t>(context.received.sigma_ns);
+      time.earliest_ns = context.now.tai.earliest;
+      time.latest_ns = context.now.tai.latest;
+      time.sigma_ns = static_cast<std::uint64_t>(context.now.sigma_ns);
       time.source = static_cast<std::uint32_t>(ledger_.options.time_source);
       break;
     }

@@ -258,7 +258,7 @@ struct [[gnu::packed, gnu::may_alias]] QueryReply {
 };
 static_assert(sizeof(QueryReply) == 96);
 
-// The node's clock when the request arrived.
+// The node's clock when it read the request.
 struct [[gnu::packed, gnu::may_alias]] TimeReply {
   Op op = Op::kNone;
   Status status = Status::kOk;

@@ -93,6 +93,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (options.runs_job) line += " --run";
   if (options.resumes) line += " --resume";
   if (options.maps_at_open) line += " --map-at-open";
+  if (options.early_stamps) line += " --early-stamps";
   if (options.keeps_locks) line += " --kept-locks";
   if (options.advances) line += " --advances";
   if (options.predict == PredictionMode::kShadow) line += " --predict shadow";
@@ -306,6 +307,8 @@ int main(int argc, char** argv) {
   app.add_flag("--resume", options.resumes, "three programs in four may resume their locks");
   app.add_flag("--map-at-open", options.maps_at_open,
                "clients fetch the slot map with their first open, as the commands do");
+  app.add_flag("--early-stamps", options.early_stamps,
+               "some receive stamps are up to a second early, as if their clock had been set");
   app.add_flag("--kept-locks", options.keeps_locks,
                "programs also use kept locks, values and groups over several nodes");
   app.add_flag("--advances", options.advances,

@@ -89,6 +89,9 @@ MUTATIONS = [
     ("clock-set-meanwhile-ignored", "a restarted node takes the lease ends on its disk by a clock that was set since", [
         ("src/clock/published_steps.hpp", "        count_before_first(expected(), published);",
          "        if (!MUTANT) count_before_first(expected(), published);")]),
+    ("stamp-believed", "a reply's bound ends at the request's receive stamp, even if that stamp is early", [
+        ("src/datapath/fast_path_impl.hpp", "saturating_add(polled_latest_ns_, -header.time_ns)",
+         "MUTANT ? 0 : saturating_add(polled_latest_ns_, -header.time_ns)")]),
     ("long-leases-forgotten", "a restarted node does not know of leases that were longer than usual", [
         (SINGLE, "before.horizon.of(slot)}", "MUTANT ? before.horizon.of_all() : before.horizon.of(slot)}")]),
     ("long-lease-in-any-slot", "a long session is granted a lock before the disk has its slot", [

@@ -209,7 +209,9 @@ void SimNode::freeze(Nanoseconds until_ns) {
 
 void SimNode::arrive(Packet packet) {
   if (!up()) return;
-  port_.arrive(std::move(packet), time_.ticks());
+  const Nanoseconds early_ns =
+      plan_.early_stamps && random_.chance(0.2) ? random_.spread(kMillisecond, kSecond) : 0;
+  port_.arrive(std::move(packet), time_.ticks() - static_cast<std::uint64_t>(early_ns));
   plan_turn(events_.now_ns() + random_.between(kMicrosecond, 20 * kMicrosecond));
 }
 

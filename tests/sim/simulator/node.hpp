@@ -71,6 +71,7 @@ struct NodePlan {
   Nanoseconds poll_ns = 2 * kMillisecond;
   PredictionMode predict = PredictionMode::kOff;
   bool is_new_service = true;  // by its option; otherwise tokens begin at the time of day
+  bool early_stamps = false;
 };
 
 class SimNode {

@@ -120,6 +120,7 @@ struct SimOptions {
   bool advances = false;      // locks are granted in advance, to anyone who takes that
   bool resumes = false;       // most programs may resume their locks
   bool maps_at_open = false;  // clients fetch the slot map with their first open
+  bool early_stamps = false;  // some receive stamps are up to a second early
   bool keeps_locks = false;   // programs also use kept locks, values and groups over several nodes
   // Renewal policy; in `act` it gives wanton orders as well.
   PredictionMode predict = PredictionMode::kOff;

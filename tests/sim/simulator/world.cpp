@@ -165,6 +165,7 @@ NodePlan World::node_plan() {
     plan.engine.namespaces.push_back({.id = kWaitNamespace, .advance_hit_min = 0.5});
   }
   plan.predict = options_.predict;
+  plan.early_stamps = options_.early_stamps;
   plan.is_new_service = options_.seed % 5 < 2 && !options_.loses_state;
   plan.engine.ticket_key = SecretKey{{random_.next(), random_.next(), 1, 2}};
   plan.engine.term_default_ns = options_.survive ? kDefaultTermNs : kSecond;

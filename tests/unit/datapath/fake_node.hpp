@@ -30,7 +30,7 @@ class QueuePort {
       datagram.length = static_cast<std::uint16_t>(packet.bytes.size());
       std::copy(packet.bytes.begin(), packet.bytes.end(), datagram.payload);
       datagram.peer = packet.peer;
-      datagram.stamp = {now_ticks, StampSource::kSimulated};
+      datagram.stamp = {now_ticks - stamps_early_by, StampSource::kSimulated};
       arriving.pop_front();
     }
     return count;
@@ -53,6 +53,7 @@ class QueuePort {
   std::deque<Packet> arriving;
   std::deque<Packet> sent;
   std::uint64_t now_ticks = 0;
+  std::uint64_t stamps_early_by = 0;
   int outstanding = 0;
 
  private:

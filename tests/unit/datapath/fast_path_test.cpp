@@ -113,6 +113,31 @@ TEST_F(FastPathTest, AnswersInPlaceSignedWithTheNodesTime) {
   EXPECT_EQ(wire::load<Reply>(wire::record(bytes.data(), 0)).status, Status::kOk);
 }
 
+TEST_F(FastPathTest, AReplysBoundHoldsTheArrivalAlthoughItsStampIsEarly) {
+  open();
+  port_.stamps_early_by = 300 * kMillisecond;
+  deliver(datagram(session_id_, {acquire(1)}, key_));
+  poll();
+  const auto header = wire::load<Header>(take().data());
+  const auto arrived_ns = static_cast<Nanoseconds>(clock_.now_ticks);
+  EXPECT_EQ(header.time_ns, arrived_ns - 300 * kMillisecond);
+  EXPECT_EQ(header.time_ns + header.error_ns, arrived_ns + 1000);
+}
+
+TEST_F(FastPathTest, ALongWaitLeavesTheErrorKnownAndTheTimeNarrow) {
+  open();
+  port_.stamps_early_by = 10 * kSecond;
+  Request question;
+  question.op = Op::kTime;
+  deliver(datagram(session_id_, {question}, key_));
+  poll();
+  const auto bytes = take();
+  EXPECT_EQ(wire::load<Header>(bytes.data()).error_ns, wire::kUnknownError - 1);
+  const auto time = wire::load<wire::TimeReply>(wire::record(bytes.data(), 0));
+  EXPECT_EQ(time.earliest_ns, static_cast<Nanoseconds>(clock_.now_ticks) - 1000);
+  EXPECT_EQ(time.latest_ns, static_cast<Nanoseconds>(clock_.now_ticks) + 1000);
+}
+
 TEST_F(FastPathTest, ServesEveryOperationOfADatagram) {
   open();
   Request time;

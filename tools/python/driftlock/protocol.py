@@ -1302,7 +1302,7 @@ TIME_REPLY_LAYOUT = struct.Struct("<BBBBI24xI4xqqQ28xI")
 
 
 class TimeReply(NamedTuple):
-    """The node's clock when the request arrived."""
+    """The node's clock when it read the request."""
     op: int = Op.NONE
     status: Status = Status.OK
     slot: int = NO_SLOT
