@@ -100,8 +100,8 @@ void Node::open_single() {
                                 [this] { return horizon_->trouble(); }},
       cluster::SingleStart{client_record(options_, life_->epoch()), life_->earlier_leases(),
                            std::exchange(kept_before_, {}), std::exchange(former_rosters_, {}),
-                           life_->token_start(), life_->may_be_outdated(),
-                           life_->epochs_skipped()});
+                           life_->token_start(), life_->may_be_outdated(), life_->epochs_skipped(),
+                           Duration(2 * options_.clock.lost_half_width_ns)});
 }
 
 Status Node::open_cluster() {

@@ -40,6 +40,7 @@ foreach name, search : searches
 endforeach
 # Seeds that have failed, with the faults that sufficed.
 foreach name, options : {
+  'bound_narrows_over_a_crash': '--seed 127003 --faults all --resume --early-stamps --advances --predict act',
   'source_returns_to_its_peers': '--seed 20270104479 --nodes 5 --faults all --keep 35,45,47',
   'repeated_grant_from_a_lost_clock': '--seed 9200324 --faults all',
   'roster_despite_a_small_lead': '--seed 9500238 --nodes 3 --survive',

@@ -118,12 +118,14 @@ void SingleNode::fill_store(const ClockNow& now, const Uptime& uptime) {
   is_filled_ = true;
 }
 
-// The previous incarnation has extended no lease since this one began.
+// The previous incarnation has extended no lease since this one began. But it counted each term
+// from its own `latest`, which may have been ahead of this one's by the whole width of its bound.
 void SingleNode::await_former_sessions(const ClockNow& now) {
+  const SteadyInstant ended_by = now.latest() + start_->widest_bound;
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     const Duties& duties = **lcores_[i].duties;
     RestartTask task({start_->leases.horizon.of_all()},
-                     window_for(i, lcores_.size(), duties, start_->rosters, now.latest()));
+                     window_for(i, lcores_.size(), duties, start_->rosters, ended_by));
     lcores_[i].run(task);
   }
   start_.reset();

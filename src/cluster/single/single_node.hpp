@@ -42,6 +42,7 @@ struct SingleStart {
   bool may_be_outdated = false;  // see Incarnation
   // The epochs that this start has skipped only because the state directory may be outdated.
   std::uint32_t epochs_skipped = 0;
+  Duration widest_bound{};  // the width beyond which the clock is LOST, and extends no lease
 };
 
 class SingleNode final : private ClusterHost {

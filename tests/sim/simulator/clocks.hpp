@@ -46,6 +46,7 @@ class RateClock {
 // The node's: a counter, and the snapshots that its clock thread publishes.
 class NodeTime {
  public:
+  static constexpr Nanoseconds kLostNs = 600 * kMillisecond;  // a half width
   struct View {
     ClockSnapshot snapshot;
     [[nodiscard]] ClockReading at(std::uint64_t ticks) const { return read_clock(snapshot, ticks); }
@@ -138,7 +139,7 @@ class NodeTime {
         snapshot.anchor_tai_ns + half_width_ns + std::max<Nanoseconds>(doubted_ns, 0);
     snapshot.min_tai_ns_per_tick = 1.0 - kGrowth;
     snapshot.max_tai_ns_per_tick = 1.0 + kGrowth;
-    snapshot.lost_ns = 600 * kMillisecond;
+    snapshot.lost_ns = kLostNs;
     snapshot.holdover_after_ns = 500 * kMillisecond;
     // Errors as large as the bound are common here.
     snapshot.variance[0] = std::pow(static_cast<double>(half_width_ns) / 4.0, 2.0);

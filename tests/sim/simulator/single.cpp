@@ -69,6 +69,7 @@ void SimSingle::start() {
   start.record.udp_port = node_endpoint(0).udp_port;
   start.record.incarnation = node_.epoch();
   start.leases = node_.leases_before();
+  start.widest_bound = Duration(2 * NodeTime::kLostNs);
   if (!kept_file_.empty()) start.kept = cluster::decode_kept_content(kept_file_).value();
   duties_.reset();
   changes_seen_ = 0;

@@ -39,6 +39,7 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
   // The first start, or one after a crash.
   void start() {
     cluster::SingleStart found{.record = {}, .leases = {disk_}, .kept = {}, .rosters = {}};
+    found.widest_bound = widest_bound_;
     if (auto roster = RosterCopy::read(std::exchange(memory_, {})))
       found.rosters.push_back(*roster);
     copy_.emplace(RosterOwner{++epoch_, 1}, [this](std::size_t bytes) {
@@ -94,6 +95,7 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
   mutable std::function<void()> after_next_reading_;
   std::uint32_t epoch_ = 0;
   LeaseHorizon disk_;
+  Duration widest_bound_{};
   bool disk_fails_ = false;
   std::vector<std::byte> memory_;
   bool has_memory_ = true;
@@ -127,6 +129,18 @@ TEST_F(SingleNodeTest, APauseDuringTheStartShortensNoKeptLock) {
   const auto file = cluster::decode_kept_content(write->head + write->batch);
   ASSERT_EQ(file->records.size(), 1U);
   EXPECT_GE(cluster::decode_stored_hold(file->records.front())->until_ns, hold.until_ns);
+}
+
+TEST_F(SingleNodeTest, AnAbsentClientIsAwaitedForTheWidestBoundTooButNotPastTheHorizon) {
+  Client client = open();
+  ASSERT_EQ(acquire(client, "held").status, Status::kOk);
+  const Nanoseconds horizon_ns = disk_.last();
+  widest_bound_ = std::chrono::hours(1);
+  start();
+  run(horizon_ns - now_ns_ - 100 * kMillisecond);
+  EXPECT_EQ(try_as_another("held"), Status::kNotReady);
+  run(kSecond);
+  EXPECT_EQ(try_as_another("held"), Status::kOk);
 }
 
 TEST_F(SingleNodeTest, AfterACrashOnlyTheNamesOfItsClientsWait) {
