@@ -42,6 +42,11 @@ std::uint32_t u32(T number) {
 
 constexpr std::size_t kClientsToCome = 4096;
 
+Nanoseconds longest_unknown_lease(const Options::Lease& lease) {
+  return (lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms) *
+         kMillisecond;
+}
+
 }  // namespace
 
 const char* version() {
@@ -54,11 +59,10 @@ Nanoseconds unix_now_ns() {
   return now.tv_sec * kSecond + now.tv_nsec;
 }
 
+// An earlier lease counts from its grantor's `latest`, which may have been ahead by the bound's
+// width.
 PastOptions Node::past_options(const Options& options) {
-  const Options::Lease& lease = options.lease;
-  const std::int64_t wait_ms =
-      lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms;
-  return {.wait_ns = wait_ms * kMillisecond,
+  return {.wait_ns = longest_unknown_lease(options.lease) + widest_bound(options).count(),
           .new_service = options.node.new_service,
           .in_cluster = node_id_of(options) != 0,
           .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past"};
@@ -163,7 +167,7 @@ void Node::warn_of_long_leases() {
   Nanoseconds longest_ns = 0;
   for (const auto& lcore : lcores_)
     longest_ns = std::max(longest_ns, lcore->engine->longest_lease());
-  const Nanoseconds wait_ns = past_options(options_).wait_ns;
+  const Nanoseconds wait_ns = longest_unknown_lease(options_.lease);
   if (longest_ns <= std::max(wait_ns, warned_of_lease_ns_)) return;
   warned_of_lease_ns_ = longest_ns;
   const std::string needed_ms = std::to_string((longest_ns + kMillisecond - 1) / kMillisecond);

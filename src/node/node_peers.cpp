@@ -101,7 +101,7 @@ void Node::open_single() {
       cluster::SingleStart{client_record(options_, life_->epoch()), life_->earlier_leases(),
                            std::exchange(kept_before_, {}), std::exchange(former_rosters_, {}),
                            life_->token_start(), life_->may_be_outdated(), life_->epochs_skipped(),
-                           Duration(2 * options_.clock.lost_half_width_ns)});
+                           widest_bound(options_)});
 }
 
 Status Node::open_cluster() {

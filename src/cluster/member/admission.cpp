@@ -185,9 +185,9 @@ void Admission::begin_join(const ClockReading& now) {
   if (unheard && map_.count_of(self_.id) != 0) given.raise(resumption_.unheard());
   given.raise({0, *vouched_ns});
   if (past_.restore_is_waited_out) {
-    past_.leases_until_ns =
-        std::max({past_.leases_until_ns, past_.unrecorded_horizon_ns, *vouched_ns,
-                  view_.told_renewals().horizon_elsewhere(now.tai.latest)});
+    past_.leases_until_ns = std::max(
+        {past_.leases_until_ns, past_.unrecorded_horizon_ns, *vouched_ns,
+         view_.told_renewals().horizon_elsewhere(now.tai.latest + options_.widest_bound_ns)});
   }
   if (before) context_.tokens.outlast(*before, {now.tai.latest});
   const std::optional<SlotMap> map =
@@ -268,8 +268,11 @@ std::optional<Unheard> Admission::find_unheard(const ClockReading& now) const {
   // An epoch that is not in the map may have been used in a lost state.
   if (past_.highest_epoch > map_.highest_epoch()) absence.epoch = past_.highest_epoch;
   absence.epoch = std::max(absence.epoch, context_.epoch_of_day(now));
-  return unheard_during(absence, self_, lease_.horizon_wanted() - now.tai.latest, peers_, map_,
-                        now);
+  std::optional<Unheard> unheard =
+      unheard_during(absence, self_, lease_.horizon_wanted() - now.tai.latest, peers_, map_, now);
+  if (unheard)
+    unheard->leases_until_ns = saturating_add(unheard->leases_until_ns, options_.widest_bound_ns);
+  return unheard;
 }
 
 // Others may have given epochs that no majority has heard of. True once this node may go on above

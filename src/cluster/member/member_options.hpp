@@ -24,6 +24,8 @@ struct MemberOptions {
   bool rebalance = true;
   Nanoseconds rebalance_after_ns = 2 * kSecond;  // since the members last changed
   std::uint32_t move_slots_max = 128;            // in one hand-over
+  // Another node's `latest` may have been ahead by this much, and so may the leases that it gave.
+  Nanoseconds widest_bound_ns = 0;
 
   // Between two renewals at the coordinator, while promises carry the lease.
   [[nodiscard]] Nanoseconds quiet_ns() const { return std::min(kSecond, grace_ns / 3); }

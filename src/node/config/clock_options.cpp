@@ -62,7 +62,7 @@ std::vector<OptionRow> clock_bound_rows() {
       {"clock.lost_half_width_ns",
        DRIFTLOCK_NUMBER(clock.lost_half_width_ns, 250 * kMillion, 1000, 3'600'000 * kMillion),
        "If the hard bound's half width exceeds this value, the clock is LOST and the node grants "
-       "no new lock."},
+       "no new lock. A wait for leases that the node does not know lasts twice this value longer."},
       {"clock.trust_unsynchronized", DRIFTLOCK_FLAG(clock.trust_unsynchronized, false),
        "system: use the kernel's clock although nothing disciplines it. Use this only if all nodes "
        "run on one machine, because other machines' clocks may differ by any amount."},

@@ -13,6 +13,7 @@ cluster::MemberOptions member_options(const Options& options) {
                                                   : member.ownership_ns / 3;
   member.grace_ns = options.cluster.grace_ms * kMillisecond;
   member.term_default_ns = options.lease.term_default_ms * kMillisecond;
+  member.widest_bound_ns = widest_bound(options).count();
   member.has_standbys = options.cluster.standby;
   member.rebalance = options.cluster.rebalance;
   member.rebalance_after_ns = options.cluster.rebalance_after_ms * kMillisecond;
@@ -70,6 +71,10 @@ cluster::NodeRecord client_record(const Options& options, std::uint32_t incarnat
   record.shards = static_cast<std::uint16_t>(options.port.lcores);
   record.incarnation = incarnation;
   return record;
+}
+
+Duration widest_bound(const Options& options) {
+  return Duration(2 * options.clock.lost_half_width_ns);
 }
 
 cluster::NodeId node_id_of(const Options& options) {

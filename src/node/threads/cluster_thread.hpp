@@ -24,6 +24,8 @@
 
 namespace driftlock {
 
+// The width of the widest bound under which a node extends leases.
+[[nodiscard]] Duration widest_bound(const Options& options);
 // The id by which operators know the node: 0 for a single node.
 [[nodiscard]] cluster::NodeId node_id_of(const Options& options);
 [[nodiscard]] cluster::StoreKeys store_keys(const Options& options);

@@ -3,6 +3,7 @@
 import pathlib
 import re
 import shutil
+import signal
 import time
 
 from service import run_cases
@@ -50,6 +51,32 @@ def case_disk_is_a_snapshot(service):
     service.start(before=reboot(service))
     service.ask(1, "run", "job", "--wait", "60s", "--", "true")
     assert time.monotonic() > began + 5, "the lock was granted within the earlier lease"
+
+
+def outlast_a_wide_bound(service, after_crash):
+    """The first lease ends almost 4 s later than its term suggests. The next incarnation has a narrow bound."""
+    service.start(lease__term_default_ms=1000, clock__lost_half_width_ns=4 * 10**9, clock__assumed_error_ns=39 * 10**8)
+    holder = service.spawn(service.command_line(1, "--json", "lock", "job", "--wait", "60s"))
+    end_ns = int(holder.wait_for(r'"lease_end_ns":"?(\d+)')[1])
+    holder.send_signal(signal.SIGKILL)
+    service.kill()
+    after_crash()
+    service.start(clock__assumed_error_ns=10**6)
+    service.ask(1, "run", "job", "--wait", "60s", "--", "true")
+    assert int(service.ask(1, "clock")["earliest_ns"]) > end_ns, "the lock was granted within the earlier lease"
+
+
+def case_bound_narrows_over_a_crash(service):
+    outlast_a_wide_bound(service, lambda: None)
+
+
+def case_bound_narrows_and_the_state_is_lost(service):
+    def lose_state():
+        shutil.rmtree(service.folder / "n1")
+        for path in [service.folder / "n1.sock.past", *service.folder.glob("lease-horizon-*")]:
+            path.unlink()
+        service.configure(1, node__new_service=False)
+    outlast_a_wide_bound(service, lose_state)
 
 
 def case_node_names_the_wait_that_its_leases_need(service):

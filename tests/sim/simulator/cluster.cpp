@@ -97,6 +97,7 @@ MemberPlan Cluster::member_plan(std::vector<std::uint16_t> slots, bool has_defau
   plan.slots = std::move(slots);
   plan.options.keys = {SecretKey{{random_.next(), random_.next(), random_.next(), random_.next()}}};
   plan.options.slicing = {.records = 3, .slices = 1, .kept_page = 2};
+  plan.options.member.widest_bound_ns = 2 * NodeTime::kLostNs;
   if (has_defaults) return plan;
   cluster::MemberOptions& options = plan.options.member;
   options.ownership_ns = random_.spread(100 * kMillisecond, kSecond);

@@ -105,7 +105,7 @@ CLUSTER_MUTATIONS = [
         ("src/cluster/records/slot_map.cpp", "last_(std::max(above, before.highest_epoch()))",
          "last_(MUTANT ? before.highest_epoch() : std::max(above, before.highest_epoch()))")]),
     ("unheard-peer-trusted", "a node that comes back takes it that a silent peer has done nothing meanwhile", [
-        (JOIN, "  return unheard_during(", "  if (MUTANT) return std::nullopt;\n  return unheard_during(")]),
+        (JOIN, "  return unheard;", "  return MUTANT ? std::nullopt : unheard;")]),
     ("stuck-node-stays", "promises keep a node in service whose slots wait for an answer of the coordinator", [
         ("src/cluster/member/promises.cpp", "return needs_answer &&", "return !MUTANT && needs_answer &&")]),
     ("no-floor-by-the-clock", "a cluster that has lost its state goes on from what is stored", [
