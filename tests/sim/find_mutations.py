@@ -22,6 +22,8 @@ OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "clock-set-meanwhile-ignored": "--faults node-crash,source-step --often 3 --kept-locks",
     "timed-out-release-forgotten": "--faults partition,oneway --often 3 --resume",
     "stamp-believed": "--faults partition,oneway --often 3 --early-stamps",
+    "former-bound-as-narrow": "--faults node-crash,node-suspect,client-pause --often 6",
+    "former-lease-outlasts-the-reclaim": "--faults node-crash,node-suspect,client-pause --often 6",
     "torn-copy-believed": "--faults node-crash,client-pause --often 3",
     "fallback-unrecorded": "--faults node-crash,client-pause,disk-stall --often 6",
     "reboot-trusts-clock": "--faults node-crash,client-pause --often 4 --wrong-reboots",

@@ -24,6 +24,7 @@ searches = {
   'map_at_open': [10, 200, '--nodes 3 --faults all --map-at-open'],
   'early_stamps_1': [30, 500, '--nodes 1 --faults all --early-stamps --resume --advances'],
   'early_stamps_3': [10, 150, '--nodes 3 --faults all --early-stamps'],
+  'wide_bounds_and_crashes': [100, 4000, '--faults node-crash,node-suspect,client-pause --often 6'],
   'many_moves': [10, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
   'resume_1': [30, 300, '--nodes 1 --faults all --resume --predict act'],
@@ -41,6 +42,7 @@ endforeach
 # Seeds that have failed, with the faults that sufficed.
 foreach name, options : {
   'bound_narrows_over_a_crash': '--seed 127003 --faults all --resume --early-stamps --advances --predict act',
+  'lease_from_a_wide_bound_is_reclaimed': '--seed 590 --faults node-crash,node-suspect,client-pause --often 6',
   'source_returns_to_its_peers': '--seed 20270104479 --nodes 5 --faults all --keep 35,45,47',
   'repeated_grant_from_a_lost_clock': '--seed 9200324 --faults all',
   'roster_despite_a_small_lead': '--seed 9500238 --nodes 3 --survive',

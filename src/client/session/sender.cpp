@@ -15,9 +15,7 @@ void prepare_reclaim(const HeldLock* moving, const SessionContext& session, wire
   if (moving == nullptr || !moving->adopting) return;
   if (moving->view->may_resume() && moving->view->standing(now.local_ns) != Standing::kHeld)
     record.flags |= wire::kResumes;
-  const double term_ns =
-      static_cast<double>(session.lease.term_ns()) / (1.0 + session.options.drift_bound);
-  const Nanoseconds until_ns = saturating_add(now.local_ns, static_cast<Nanoseconds>(term_ns));
+  const Nanoseconds until_ns = session.lease.one_term_after(now);
   if (moving->view->safe_until_ns() > until_ns) moving->view->detach(until_ns);
 }
 

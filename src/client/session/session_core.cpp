@@ -346,6 +346,7 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   session_.lease.begin();
   locking_.begin_session(reclaims, now);
   session_.lease.learn(reply.lease_end_ns, reply.term_ns);
+  if (reclaims) session_.lease.limit_for_reclaims(now);
   locking_.extend_lease(now);
   session_.renewals.begin_session(
       session_.offers(wire::kAddsSlots) ? session_.options.slots_max() : 0, now);

@@ -96,6 +96,17 @@ class SessionLease {
   // Publishes the lease end. An earlier bound stays valid unless the node's clock was stepped
   // (`afresh`). A step never makes the lease longer.
   void extend_view(const LocalTime& now, bool afresh);
+  // The local time until which the node keeps a lock whose reclaim is sent `now`.
+  [[nodiscard]] Nanoseconds one_term_after(const LocalTime& now) const {
+    return saturating_add(now.local_ns, static_cast<Nanoseconds>(static_cast<double>(term_ns_) /
+                                                                 (1.0 + drift_bound_)));
+  }
+  // A restarted node forgets the earlier lease once the locks are reclaimed. That lease may be the
+  // longer one, because of the former incarnation's term or clock error.
+  void limit_for_reclaims(const LocalTime& now) {
+    const Nanoseconds until_ns = std::min(view_->safe_until_ns(), one_term_after(now));
+    view_->extend(until_ns, std::min(view_->jeopardy_from_ns(), until_ns));
+  }
   // Puts the lease in jeopardy without changing its end.
   void doubt() { view_->extend(view_->safe_until_ns(), kLongAgo); }
 

@@ -101,6 +101,11 @@ MUTATIONS = [
          "    if (!MUTANT || line.count == 0) copy_->put(news, now_.earliest);")]),
     ("copy-without-terms", "a restarted node does not wait for the term of a silent holder", [
         (SINGLE, "(ended_by + Duration(lease.term_ns)).ns", "(ended_by + Duration(MUTANT ? 0 : lease.term_ns)).ns")]),
+    ("former-bound-as-narrow", "a restarted node takes the crashed one's bound to have been as narrow as its own", [
+        (SINGLE, "now.latest() + start_->widest_bound;", "now.latest() + (MUTANT ? Duration() : start_->widest_bound);")]),
+    ("former-lease-outlasts-the-reclaim", "a client relies on its lease from before a restart after it has reclaimed", [
+        ("src/client/session/session_core.cpp", "if (reclaims) session_.lease.limit_for_reclaims(now);",
+         "if (!MUTANT && reclaims) session_.lease.limit_for_reclaims(now);")]),
     ("torn-copy-believed", "a restarted node trusts a roster that ran out of memory", [
         ("src/lock/failover/roster_copy.cpp", "  set_tag(0);", "  if (!MUTANT) set_tag(0);")]),
     ("fallback-unrecorded", "a node without its disk extends leases that no next incarnation can know of", [
