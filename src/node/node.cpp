@@ -65,7 +65,8 @@ PastOptions Node::past_options(const Options& options) {
   return {.wait_ns = longest_unknown_lease(options.lease) + widest_bound(options).count(),
           .new_service = options.node.new_service,
           .in_cluster = node_id_of(options) != 0,
-          .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past"};
+          .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past",
+          .widest_bound = widest_bound(options)};
 }
 
 Node::Node(const Options& options, Edited edited)

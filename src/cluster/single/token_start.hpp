@@ -17,9 +17,12 @@ struct TokenStart {
   std::uint64_t to_record = 0;  // the next start's `stored_end`
   bool needs_lanes = false;     // the record does not cover the ranges of the new epochs
 
-  // The node's epochs are those above `former_epoch`, up to `last_epoch`.
+  // The node's epochs are those above `former_epoch`, up to `last_epoch`. The previous
+  // incarnation's tokens may have begun at its `latest`, up to `widest_bound` ahead of the clock.
   [[nodiscard]] static constexpr TokenStart of(std::uint64_t stored_end, std::uint32_t former_epoch,
-                                               std::uint32_t last_epoch, std::uint64_t clock) {
+                                               std::uint32_t last_epoch, std::uint64_t clock,
+                                               Duration widest_bound = {}) {
+    clock += static_cast<std::uint64_t>(widest_bound.count());
     // If the clock is behind the record, only the epoch bounds the tokens given since.
     const std::uint64_t bound = clock <= stored_end ? tokens_end_of(last_epoch) : clock;
     return {std::max(stored_end, std::min(bound, tokens_end_of(former_epoch))),

@@ -140,8 +140,9 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
   life->epoch_ = life->last_epoch_ + 1;
   life->last_epoch_ += lcores;
   if (!past.in_cluster) {
-    life->token_start_ = cluster::TokenStart::of(life->tokens_end_, life->epoch_ - 1,
-                                                 life->last_epoch_, token_at_unix(unix_ns()));
+    life->token_start_ =
+        cluster::TokenStart::of(life->tokens_end_, life->epoch_ - 1, life->last_epoch_,
+                                token_at_unix(unix_ns()), past.widest_bound);
     raise(life->tokens_end_, life->token_start_.to_record);
   }
   const bool one_word = standby.find_first_of(" \t\n") == std::string::npos;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "src/base/instants.hpp"
 #include "src/base/time.hpp"
 
 namespace driftlock {
@@ -15,6 +16,7 @@ struct PastOptions {
   bool new_service = false;
   bool in_cluster = false;   // whose coordinator knows the past, unless it is empty too
   std::string trace_file{};  // empty: there is none
+  Duration widest_bound{};   // see TokenStart
 };
 
 // The token of that time by the system's clock, which is read before the node has a bound.

@@ -60,8 +60,10 @@ void SimSingle::start() {
   cluster::SingleStart start{.record = {}, .leases = {}, .kept = {}, .rosters = begin_roster()};
   start.epochs_skipped = node_.next_epoch() - node_.epoch() - 1;
   node_.start(&*roster_, begin_fallback());
-  start.tokens = cluster::TokenStart::of(node_.remembered().tokens_end, node_.epoch() - 1,
-                                         node_.epoch(), token_at(node_.system_time()));
+  start.widest_bound = Duration(2 * NodeTime::kLostNs);
+  start.tokens =
+      cluster::TokenStart::of(node_.remembered().tokens_end, node_.epoch() - 1, node_.epoch(),
+                              token_at(node_.system_time()), start.widest_bound);
   node_.remember({.tokens_end = start.tokens.to_record});
   start.may_be_outdated = node_.may_be_outdated();
   remembers_at_ = {};
@@ -69,7 +71,6 @@ void SimSingle::start() {
   start.record.udp_port = node_endpoint(0).udp_port;
   start.record.incarnation = node_.epoch();
   start.leases = node_.leases_before();
-  start.widest_bound = Duration(2 * NodeTime::kLostNs);
   if (!kept_file_.empty()) start.kept = cluster::decode_kept_content(kept_file_).value();
   duties_.reset();
   changes_seen_ = 0;
