@@ -39,7 +39,10 @@ class Monitor {
   // The node could not keep deadlines until now.
   void excuse() { excused_until_ns_ = events_.now_ns(); }
 
-  void turn_begins(const ClockReading& now) { latest_ns_ = now.tai.latest; }
+  void turn_begins(const ClockReading& now) {
+    latest_ns_ = now.tai.latest;
+    middle_ns_ = now.tai.middle();
+  }
   void replied(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply,
                bool tampered);
   void pushed(std::span<const std::uint8_t> push);
@@ -115,6 +118,7 @@ class Monitor {
     bool cancelled = false;     // a cancel named it
     std::uint64_t arrival = 0;  // at the node, from 1
     Nanoseconds queued_ns = 0;
+    Nanoseconds queued_tai_ns = 0;  // the same by the node's clock
     const Asked* parked = nullptr;  // the request that has got the place to which this one returns
   };
   // What the node has given to whom, as far as its answers tell.
@@ -204,6 +208,7 @@ class Monitor {
   bool clock_set_ = false;    // in this life of the node
   Nanoseconds newest_earliest_ns_ = kLongAgo;  // of this life's turns
   Nanoseconds latest_ns_ = kNever;             // of this turn
+  Nanoseconds middle_ns_ = 0;
   Nanoseconds promised_this_turn_ns_ = kLongAgo;
   Nanoseconds promised_last_turn_ns_ = kLongAgo;
 };

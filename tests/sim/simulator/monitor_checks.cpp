@@ -190,11 +190,11 @@ void Monitor::check_tokens() {
   }
 }
 
-// TAI.
+// By the node's clock, in which clients state it too.
 Nanoseconds Monitor::waits_since(const Asked& asked) {
   const auto& request = wire::as<wire::AcquireRequest>(asked.request);
   if ((request.flags & wire::kWaitedBefore) != 0) return request.predicted_release_ns;
-  return kStartTai + asked.queued_ns;
+  return asked.queued_tai_ns;
 }
 
 // Whoever came before and is waiting still has been passed over.
@@ -216,8 +216,11 @@ void Monitor::check_order(const Granted& granted) {
                  waits_since(arrived) < waits_since(*first) + kSinceSlackNs)) {
       continue;
     }
-    events_.violate("order", "granted " + describe(granted.session, request) + " before " +
-                                 describe(first->session, first->request));
+    events_.violate(
+        "order", "granted " + describe(granted.session, request) + " before " +
+                     describe(first->session, first->request) + ", which came " +
+                     std::to_string((waits_since(arrived) - waits_since(*first)) / kMillisecond) +
+                     " ms earlier");
     return;
   }
 }
