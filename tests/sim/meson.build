@@ -46,6 +46,7 @@ foreach name, options : {
   'crash_before_the_first_tokens_are_recorded': '--seed 501403 --faults node-crash,node-holdover,node-lost,client-pause --often 6',
   'waiter_returns_under_a_wide_bound': '--seed 505602 --faults node-crash,node-suspect,client-pause,loss --often 6 --resume --advances --predict act',
   'waiter_returns_while_the_bound_wanders': '--seed 614 --faults node-crash,node-suspect,client-pause --often 6',
+  'early_grant_is_reclaimed_at_the_second_try': '--seed 905 --faults all --advances --predict act',
   'source_returns_to_its_peers': '--seed 20270104479 --nodes 5 --faults all --keep 35,45,47',
   'repeated_grant_from_a_lost_clock': '--seed 9200324 --faults all',
   'roster_despite_a_small_lead': '--seed 9500238 --nodes 3 --survive',

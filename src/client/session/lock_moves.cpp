@@ -92,7 +92,8 @@ bool LockMoves::settle(const Flight& flight, const wire::Reply& reply,
     return_or_release(token, std::move(moving), now);
     return false;
   }
-  if (taken_up && wanted) {
+  // The reclaim confirms an early grant too, which would otherwise lapse here and stay at the node.
+  if (taken_up && wanted && held->view->keep()) {
     held->adopting = false;
     held->depth_here = held->depth - 1;
     held->ticket = reply.ticket;
