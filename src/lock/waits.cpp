@@ -85,24 +85,16 @@ void Waits::limit_try(std::uint32_t claim, const ClockReading& now) {
 }
 
 // The others keep their order, whatever their times say: the clock may have been set between them.
-// The waiters' times need not rise along the queue, because the middle of a wide bound wanders. So
-// the claim passes only the later waiters that stand behind all earlier ones.
 void Waits::put_before_later(std::uint32_t claim) {
   LockTable& locks = ledger_.locks;
   const std::uint32_t since_us = locks.claim(claim).since_us;
   std::uint32_t budget = kPassedMax;
-  std::uint32_t first_passed = kNil;
   for (std::uint32_t i = locks.first_waiter(locks.lock_of(claim)); i != claim && budget-- > 0;
        i = locks.next_waiter(i)) {
     const Claim& other = locks.claim(i);
     const bool later = static_cast<std::int32_t>(other.since_us - since_us) > 0;
-    if (!later || other.wait_kind == WaitKind::kUpgrade) {
-      first_passed = kNil;
-    } else if (first_passed == kNil) {
-      first_passed = i;
-    }
+    if (later && other.wait_kind != WaitKind::kUpgrade) return locks.move_before(claim, i);
   }
-  if (first_passed != kNil) locks.move_before(claim, first_passed);
 }
 
 void Waits::note_deadlock(const LockKey& name, std::uint64_t running_client) {

@@ -45,6 +45,7 @@ void Monitor::restarted() {
   reclaimed_all_.clear();
   gives_way_.clear();
   newest_earliest_ns_ = kLongAgo;
+  highest_latest_ns_ = 0;
   clock_set_ = events_.source_has_stepped;
   ahead_ns_ = events_.source_has_stepped ? kLongAgo / 2 : 0;
 }
@@ -290,7 +291,7 @@ void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint
     if (!asked.queued) {
       asked.queued = true;
       asked.queued_ns = events_.now_ns();
-      asked.queued_tai_ns = middle_ns_;
+      asked.queued_tai_ns = highest_latest_ns_;
       // A group may hold some of its locks already, beside others: its place is not checked.
       if (asked.request.op == Op::kAcquire) {
         asked.members.front().key->waiting[asked.arrival] = &asked;
@@ -321,7 +322,7 @@ void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply)
   }
   if (reply.status == Status::kParked) {
     asked.queued_ns = events_.now_ns();
-    asked.queued_tai_ns = middle_ns_;
+    asked.queued_tai_ns = highest_latest_ns_;
     places_.try_emplace({session, std::uint64_t{reply.token}}, &asked);
   }
   if (reply.status != Status::kOk) return;

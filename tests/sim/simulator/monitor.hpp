@@ -41,7 +41,8 @@ class Monitor {
 
   void turn_begins(const ClockReading& now) {
     latest_ns_ = now.tai.latest;
-    middle_ns_ = now.tai.middle();
+    if (now.state != ClockState::kLost)
+      highest_latest_ns_ = std::max(highest_latest_ns_, now.tai.latest);
   }
   void replied(std::span<const std::uint8_t> request, std::span<const std::uint8_t> reply,
                bool tampered);
@@ -118,7 +119,7 @@ class Monitor {
     bool cancelled = false;     // a cancel named it
     std::uint64_t arrival = 0;  // at the node, from 1
     Nanoseconds queued_ns = 0;
-    Nanoseconds queued_tai_ns = 0;  // the same by the node's clock
+    Nanoseconds queued_tai_ns = 0;  // no waiter ahead of it has a later time at the node
     const Asked* parked = nullptr;  // the request that has got the place to which this one returns
   };
   // What the node has given to whom, as far as its answers tell.
@@ -208,7 +209,7 @@ class Monitor {
   bool clock_set_ = false;    // in this life of the node
   Nanoseconds newest_earliest_ns_ = kLongAgo;  // of this life's turns
   Nanoseconds latest_ns_ = kNever;             // of this turn
-  Nanoseconds middle_ns_ = 0;
+  Nanoseconds highest_latest_ns_ = 0;          // of this life's turns
   Nanoseconds promised_this_turn_ns_ = kLongAgo;
   Nanoseconds promised_last_turn_ns_ = kLongAgo;
 };
