@@ -46,6 +46,16 @@ TEST_F(MissedPeer, MayHaveHadTheSlotsOfANodeThatWasCutOff) {
   expect_all_served_above_what_was_lost();
 }
 
+TEST_F(MissedPeer, MayHaveGivenLeasesUnderTheWidestBound) {
+  world_.options.widest_bound_ns = 100 * kSecond;
+  lose_a_take_over();
+  const Nanoseconds back_ns = world_.now_ns;
+  world_.start(0);
+  expect_all_served_above_what_was_lost();
+  for (const SlotEntry& slot : world_.member(0).map().slots)
+    ASSERT_GT(slot.leases_until_tai_ns, back_ns + 100 * kSecond);
+}
+
 TEST_F(MissedPeer, MayHaveHadTheSlotsOfANodeThatWasDown) {
   lose_a_take_over();
   world_.start(0);

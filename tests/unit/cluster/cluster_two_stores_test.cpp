@@ -53,14 +53,18 @@ TEST_P(TwoStores, NoNodeJoinsTheOtherBeforeAllHaveLeftTheFirst) {
 }
 
 TEST_P(TwoStores, APeerThatIsCutOffMayServeOn) {
+  world_.options.widest_bound_ns = 100 * kSecond;
   point_at_other(0);
   point_at_other(1);
   world_.node(2).reaches_peers = false;
   world_.run(20 * kSecond);
   EXPECT_TRUE(waits(0) && waits(1)) << world_.describe();
   world_.node(2).running = false;
+  const Nanoseconds stopped_ns = world_.now_ns;
   for (std::size_t node = 0; node < 2; ++node) world_.member(node).remove(3);
   EXPECT_TRUE(serves_all()) << world_.describe();
+  for (const SlotEntry& slot : world_.member(0).map().slots)
+    ASSERT_GT(slot.leases_until_tai_ns, stopped_ns + world_.options.widest_bound_ns);
 }
 
 TEST_P(TwoStores, APeerThatStopsDuringTheWaitHasGivenLeases) {
