@@ -118,6 +118,19 @@ void SingleNode::fill_store(const ClockNow& now, const Uptime& uptime) {
   is_filled_ = true;
 }
 
+// If the system's clock is behind, TokenStart does not cover a first token that is the bound's
+// `latest`. After a crash the next incarnation's `latest` does, once that time has certainly
+// passed.
+bool SingleNode::awaits_first_token(const ClockNow& now) {
+  const std::uint64_t first_token = node_.member().map().first_token;
+  if (first_token <= start_->tokens.given) return false;
+  if (!first_token_at_) {
+    const auto ahead_ns = static_cast<Nanoseconds>(first_token - token_at(now.tai(now.latest())));
+    first_token_at_ = now.latest() + Duration(ahead_ns);
+  }
+  return now.earliest() < *first_token_at_;
+}
+
 // The previous incarnation has extended no lease since this one began. But it counted each term
 // from its own `latest`, which may have been ahead of this one's by the whole width of its bound.
 void SingleNode::await_former_sessions(const ClockNow& now) {
@@ -163,6 +176,7 @@ std::optional<KeptWrite> SingleNode::turn() {
     }
     has_news = take_answers();
     if (has_joined() || !node_.member().is_member() || has_news || !now) continue;
+    if (awaits_first_token(*now)) break;
     await_former_sessions(*now);
     has_news = true;
   }

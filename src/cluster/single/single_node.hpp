@@ -78,6 +78,7 @@ class SingleNode final : private ClusterHost {
   }
 
   void fill_store(const ClockNow& now, const Uptime& uptime);
+  [[nodiscard]] bool awaits_first_token(const ClockNow& now);
   void await_former_sessions(const ClockNow& now);
   void keep_horizon_ahead(const ClockNow& now);
   [[nodiscard]] bool take_answers();
@@ -86,6 +87,7 @@ class SingleNode final : private ClusterHost {
   const std::vector<EngineAccess> lcores_;
   std::optional<SingleStart> start_;  // until the node has joined
   bool is_filled_ = false;
+  std::optional<SteadyInstant> first_token_at_;
   LocalStore store_;
   ClusterNode node_;
   SteadyInstant fallback_;

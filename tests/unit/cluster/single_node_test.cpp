@@ -143,6 +143,28 @@ TEST_F(SingleNodeTest, AnAbsentClientIsAwaitedForTheWidestBoundTooButNotPastTheH
   EXPECT_EQ(try_as_another("held"), Status::kOk);
 }
 
+TEST_F(SingleNodeTest, TokensThatBeginAtTheBoundsEndWaitUntilThatTimeHasPassed) {
+  now_ns_ = 1'800'000'000 * kSecond;
+  half_width_ns_ = 100 * kMillisecond;
+  for (const Nanoseconds system_clock_behind_ns : {Nanoseconds{0}, 37 * kSecond}) {
+    const std::uint64_t clock = token_at({now_ns_ - system_clock_behind_ns});
+    EngineOptions options = small_options();
+    options.epoch = epoch_around(token_at({now_ns_})) + 1;
+    cluster::SingleStart found{.record = {}, .leases = {}, .kept = {}, .rosters = {}};
+    found.record.incarnation = options.epoch;
+    found.may_be_outdated = true;
+    found.tokens = cluster::TokenStart::of(0, options.epoch - 1, options.epoch, clock,
+                                           Duration(500 * kMillisecond));
+    Engine engine(options, keyring_, std::pmr::new_delete_resource());
+    std::unique_ptr<Duties> duties;
+    cluster::SingleNode single(std::move(found), {access_to(engine, duties)}, *this);
+    Nanoseconds waited_ns = 0;
+    for (; !single.turn() && !single.has_joined() && waited_ns < kSecond; waited_ns += kMillisecond)
+      now_ns_ += kMillisecond;
+    EXPECT_EQ(waited_ns, system_clock_behind_ns == 0 ? 0 : 2 * half_width_ns_);
+  }
+}
+
 TEST_F(SingleNodeTest, AfterACrashOnlyTheNamesOfItsClientsWait) {
   Client client = open();
   const Reply held = acquire(client, "held");
