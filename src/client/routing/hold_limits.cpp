@@ -21,7 +21,11 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
 void HoldLimits::add(const std::shared_ptr<LockView>& view, const LockName& name,
                      std::uint64_t token, Nanoseconds max_ns, Nanoseconds now_ns) {
   // A late answer to an acquire that had re-entered the hold: that level ends too.
-  if (view != nullptr && has_ending() && is_ending(token)) return view->lose();
+  if (view != nullptr && has_ending()) {
+    const auto hold = std::ranges::find(holds_, view, &LimitedHold::view);
+    if (hold != holds_.end()) hold->reentered_as = token;
+    if (is_ending(token)) return view->lose();
+  }
   if (max_ns == kNever || view == nullptr || view->limit().at_ns() != kNever) return;
   view->set_limit(max_ns, now_ns);
   holds_.push_back({view, name, token});
@@ -29,8 +33,9 @@ void HoldLimits::add(const std::shared_ptr<LockView>& view, const LockName& name
 }
 
 bool HoldLimits::is_ending(std::uint64_t token) const {
-  return std::ranges::any_of(
-      holds_, [token](const LimitedHold& hold) { return hold.is_over && hold.token == token; });
+  return std::ranges::any_of(holds_, [token](const LimitedHold& hold) {
+    return hold.is_over && (hold.token == token || (token != 0 && hold.reentered_as == token));
+  });
 }
 
 std::vector<Operation> HoldLimits::expire(Nanoseconds now_ns, Nanoseconds lock_delay_ns,

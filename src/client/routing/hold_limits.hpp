@@ -45,6 +45,7 @@ class HoldLimits {
     std::uint64_t token = 0;
     Nanoseconds release_ns = kNever;
     bool is_over = false;
+    std::uint64_t reentered_as = 0;  // its token after a conversion that the program gave up
   };
   void take_grants(const Operation& operation, const Completion& answer,
                    Nanoseconds namespace_max_ns, Nanoseconds now_ns);
