@@ -77,8 +77,9 @@ void Monitor::compare(const Asked& asked, std::span<const std::uint8_t> records)
   // What it granted in a slot that has another owner now it sends there.
   const bool moved = reply.status == Status::kWrongOwner && first.status == Status::kOk;
   if (given_up || ended || moved) return;
+  // In place of the first residual, a renewal's answer has `cannot_resume`, which is present state.
   bool same = reply.status == first.status && reply.token == first.token &&
-              reply.clock_residual_ns == first.clock_residual_ns &&
+              (reply.op == Op::kRenew || reply.clock_residual_ns == first.clock_residual_ns) &&
               reply.behaviour_residual_ns == first.behaviour_residual_ns;
   if (same && asked.request.op == Op::kAcquireGroup && reply.status == Status::kOk) {
     for (std::size_t i = 0; i < asked.members.size(); ++i) {
