@@ -308,7 +308,7 @@ void Sessions::forget_groups(std::uint32_t index) {
     RequestSlot& slot = ledger_.sessions.slot(index, i);
     if (slot.op != wire::Op::kAcquireGroup || slot.group == kNil) continue;
     ledger_.groups.release(slot);
-    slot.status = Status::kSessionEnded;
+    if (slot.status != Status::kCancelled) slot.status = Status::kSessionEnded;
   }
 }
 

@@ -48,6 +48,7 @@ foreach name, options : {
   'waiter_returns_while_the_bound_wanders': '--seed 614 --faults node-crash,node-suspect,client-pause --often 6',
   'early_grant_is_reclaimed_at_the_second_try': '--seed 905 --faults all --advances --predict act',
   'overlong_hold_is_converted_unheard': '--seed 82126898 --faults delay,node-crash,replay --duration 8 --often 4',
+  'cancelled_group_is_replayed': '--seed 86377196 --faults client-pause,node-freeze,node-suspect,replay --duration 8 --often 10',
   'source_returns_to_its_peers': '--seed 20270104479 --nodes 5 --faults all --keep 35,45,47',
   'repeated_grant_from_a_lost_clock': '--seed 9200324 --faults all',
   'roster_despite_a_small_lead': '--seed 9500238 --nodes 3 --survive',
