@@ -92,6 +92,7 @@ class SimClient {
     Nanoseconds called_ns = 0;
     std::vector<std::uint64_t> recorded;    // what is under way, by its numbers in the history
     std::uint64_t named_token = 0;          // by what it has asked last
+    bool was_overlong = false;              // the hold that is released
     bool fenced = false;                    // and is released: another may have taken that over
     std::vector<client::GroupMember> rest;  // of a group over several nodes; the next one is last
     KeptPromise subject;                    // while storing; without a secret: its own hold

@@ -206,6 +206,8 @@ void SimClient::record_answer(Task& task, const Completion& completion) {
     return;
   // The hold has passed its limit. The library releases it at a time that the program does not see.
   if (completion.unheard && completion.reply.status == Status::kRevoked) return;
+  // A new owner may have the stored record of a hold that has ended. The release only removes that.
+  if (completion.op == Op::kRelease && task.was_overlong && plan_.session.may_resume()) return;
   // By policy `fence` who has not heard of a take-over may take its lock up again at a new owner,
   // who cannot know of it either. Its token is refused by what the lock guards, as the oracle has
   // it.
@@ -407,6 +409,7 @@ void SimClient::release(Task& task) {
   operation.token = hold.token;
   // The program may stop waiting for the answer before the lease ends or the lock moves.
   if (hold.token % 3 == 0) operation.patience_ns = 100 * kMillisecond;
+  task.was_overlong = hold.lock->is_overlong();
   drop(hold);
   task.fenced = operation.name.namespace_id == kFenceNamespace;
   task.doing = Doing::kReleasing;
