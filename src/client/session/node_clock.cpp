@@ -48,6 +48,7 @@ bool NodeClock::add(const Exchange& exchange) {
     lower_local_ns_ = now;
     lower_ns_ = lower;
   }
+  if (!measured_ || !agrees) dating_ns_ = Interval{lower, upper_now}.middle() - now;
   if (!agrees) offset_error_ns_ = kNever;
   measure(exchange);
   return agrees;

@@ -38,6 +38,9 @@ class NodeClock {
 
   // The node's time at a local instant not before the last exchange.
   [[nodiscard]] Interval at(Nanoseconds local_ns) const;
+  // An estimate of the node's time at any local instant. It rests on the first exchange since the
+  // last step, so instants keep their order, which the middle of a narrowing bound would not.
+  [[nodiscard]] Nanoseconds date_of(Nanoseconds local_ns) const { return local_ns + dating_ns_; }
   // The local instant at which `latest` reaches `tai_ns`; kLongAgo before the first exchange.
   [[nodiscard]] Nanoseconds local_when_latest_reaches(Nanoseconds tai_ns) const;
 
@@ -63,6 +66,7 @@ class NodeClock {
   Nanoseconds upper_ns_ = kNever;
   Nanoseconds lower_local_ns_ = 0;
   Nanoseconds lower_ns_ = kLongAgo;
+  Nanoseconds dating_ns_ = 0;
   Nanoseconds round_trip_ns_ = 0;
   Nanoseconds deviation_ns_ = 0;
   Nanoseconds offset_ns_ = 0;

@@ -198,7 +198,7 @@ void Sender::mark_sent(Flight& flight, const LocalTime& now) {
       if (flight.waited_ns > 0 && session_.offers(wire::kSeparateHolds)) {
         acquire.flags |= wire::kWaitedBefore;
         wire::as<wire::RepeatedWaitRequest>(acquire).waiting_since_ns =
-            lease_.node_clock().at(now.local_ns).middle() - flight.waited_ns;
+            lease_.node_clock().date_of(flight.submitted_ns - flight.waited_ns);
       }
     } else if (flight.record.op == wire::Op::kRenew) {
       auto& renewal = wire::as<wire::RenewRequest>(flight.record);

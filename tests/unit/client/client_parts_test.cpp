@@ -42,6 +42,24 @@ TEST(NodeTime, BoundsHoldTheTruthUnderDriftAndDelay) {
   }
 }
 
+TEST(NodeTime, ADateStaysWhileTheBoundNarrowsAndFollowsAStep) {
+  constexpr Nanoseconds kAheadNs = 1000 * kSecond;
+  client::NodeClock clock(1e-3);
+  const auto exchange = [&](Nanoseconds at_ns, Nanoseconds way_back_ns, Nanoseconds ahead_ns) {
+    return clock.add({.sent_local_ns = at_ns,
+                      .received_local_ns = at_ns + way_back_ns,
+                      .node_ns = at_ns + ahead_ns,
+                      .node_error_ns = kMillisecond});
+  };
+  ASSERT_TRUE(exchange(kSecond, 20 * kMillisecond, kAheadNs));
+  const Nanoseconds date_ns = clock.date_of(0);
+  EXPECT_LE(std::abs(date_ns - kAheadNs), 20 * kMillisecond);
+  ASSERT_TRUE(exchange(2 * kSecond, kMicrosecond, kAheadNs));
+  EXPECT_EQ(clock.date_of(0), date_ns);
+  ASSERT_FALSE(exchange(3 * kSecond, kMicrosecond, 2 * kAheadNs));
+  EXPECT_LE(std::abs(clock.date_of(0) - 2 * kAheadNs), kMillisecond);
+}
+
 TEST(FenceGate, RefusesWhatIsOlderThanItHasSeen) {
   FenceGate gate(5);
   EXPECT_FALSE(gate.admit(4));
