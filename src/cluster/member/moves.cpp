@@ -114,6 +114,10 @@ std::size_t Moves::follow(const SlotMap& map, const ClockReading& now) {
     return 0;
   }
   stage_ = MoveStage::kNone;
+  // The operator's orders end here, because the slots may be back before find_due() runs again.
+  std::erase_if(wanted_, [&](const SlotMove& each) {
+    return map.slots[each.slot].owner.node != order_.from.node;
+  });
   if (!owned_by(order_.to)) return 0;
   notes_.add("handed over " + std::to_string(order_.slots.size()) + " slots to node " +
              std::to_string(order_.to.node) + (with_locks_ ? ", with their holders" : ""));

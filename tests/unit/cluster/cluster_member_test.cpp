@@ -134,6 +134,24 @@ TEST(ClusterMember, NothingIsHandedToTheDead) {
   EXPECT_EQ(world.member(1).map().count_of(3), 0U);
 }
 
+// Otherwise orders at several nodes could pass the slot around in a circle for ever.
+TEST(ClusterMember, AnOrderEndsEvenIfItsSlotIsBackBeforeTheNextTurn) {
+  ClusterWorld world(2);
+  const ClockReading now = world.reading(world.node(0));
+  cluster::Notes notes;
+  cluster::Moves moves(world.options, notes);
+  SlotMap here;
+  for (SlotEntry& slot : here.slots) slot.owner = {1, 0};
+  SlotMap there = here;
+  there.slots[7].owner = {2, 0};
+  moves.want(7, {2, 0});
+  std::optional<MoveOrder> order = moves.find_due(here, world.node(0).record, false, now, false);
+  ASSERT_TRUE(order);
+  moves.begin(*std::move(order));
+  ASSERT_EQ(moves.follow(there, now), 1U);
+  EXPECT_FALSE(moves.find_due(here, world.node(0).record, false, now, false));
+}
+
 TEST(ClusterMember, TwoDeadNodesAreRemovedAtOnce) {
   ClusterWorld world(3);
   settle(world);
