@@ -1,6 +1,6 @@
 # driftlock: a distributed lock manager that knows what time it is.
 project('driftlock', ['c', 'cpp'],
-  version: '0.2.0',
+  version: '1.0.0',
   license: 'Apache-2.0',
   meson_version: '>=0.63.0',
   subproject_dir: 'tools/dependencies/wraps',

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>driftlock</groupId>
   <artifactId>driftlock</artifactId>
-  <version>0.2.0</version>
+  <version>1.0.0</version>
   <packaging>jar</packaging>
   <name>driftlock</name>
   <description>Distributed locks with leases and fencing tokens, for Linux</description>

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>driftlock</groupId>
   <artifactId>driftlock-shedlock</artifactId>
-  <version>0.2.0</version>
+  <version>1.0.0</version>
   <packaging>jar</packaging>
   <name>driftlock-shedlock</name>
   <description>ShedLock's locks from driftlock</description>

@@ -24,7 +24,7 @@ spec:
       hostNetwork: true
       containers:
         - name: agent
-          image: driftlock:0.2.0
+          image: driftlock:1.0.0
           command: [driftlock, agent]
           securityContext: {runAsUser: 0, privileged: true, readOnlyRootFilesystem: true}
           resources:

@@ -34,7 +34,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: driftlockd
-          image: driftlock:0.2.0
+          image: driftlock:1.0.0
           ports:
             - {name: locks, containerPort: 4780, protocol: UDP}
             - {name: http, containerPort: 9478}

@@ -17,7 +17,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: job
-      image: driftlock:0.2.0
+      image: driftlock:1.0.0
       command: [driftlock, run, nightly, --, echo, holds nightly]
       env:
         - {name: DRIFTLOCK_SERVER, value: "driftlock.driftlock.svc:4780"}

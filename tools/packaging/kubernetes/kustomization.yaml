@@ -5,7 +5,7 @@ namespace: driftlock
 resources: [namespace.yaml, services.yaml, statefulset.yaml, policies.yaml]
 images:
   - name: driftlock
-    newTag: 0.2.0
+    newTag: 1.0.0
 # Generated names end in a hash of the content, so a change restarts the nodes one by one.
 configMapGenerator:
   - name: driftlock-config

@@ -11,7 +11,7 @@
 %global fast_path %{?with_dpdk:%{daemon}}%{!?with_dpdk:disabled}
 
 Name:           driftlock
-Version:        0.2.0
+Version:        1.0.0
 Release:        1%{?dist}
 Summary:        Distributed lock manager with leases and fencing tokens
 License:        Apache-2.0
