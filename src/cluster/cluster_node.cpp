@@ -274,8 +274,9 @@ void ClusterNode::tell_limits() {
       saturating_add(now_.tai.latest, lcore_of(0).engine->options().term_max_ns);
   engines_.set_lease_horizon(
       std::min(host_.disk_horizon(), told_.is_ousted ? sessions_until_ns : member_.horizon()));
-  const Nanoseconds owned_ns =
-      lcore_of(0).engine->options().has_peers ? member_.serve_until() : kNever;
+  const bool has_peers = lcore_of(0).engine->options().has_peers;
+  if (has_peers) engines_.set_service(member_.service().number());
+  const Nanoseconds owned_ns = has_peers ? member_.serve_until() : kNever;
   const Nanoseconds serve_until_ns = is_held_back_ ? kLongAgo : owned_ns;
   set_serve_until(told_.is_ousted ? sessions_until_ns : serve_until_ns);
 }

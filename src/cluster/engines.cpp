@@ -69,6 +69,10 @@ std::uint64_t Engines::sum(Counter EngineGauges::*gauge) const {
   return sum;
 }
 
+void Engines::set_service(std::uint64_t service) const {
+  for (const EngineAccess& lcore : lcores_) lcore.engine->set_service(service);
+}
+
 void Engines::set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns) const {
   for (const EngineAccess& lcore : lcores_) lcore.engine->set_serve_until(until_ns, jumped_ns);
 }

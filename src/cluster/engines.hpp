@@ -32,6 +32,7 @@ class Engines {
   [[nodiscard]] Nanoseconds lease_end_wanted() const;
   [[nodiscard]] std::uint64_t sum(Counter EngineGauges::*gauge) const;
   void set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns) const;
+  void set_service(std::uint64_t service) const;
   void set_lease_horizon(Nanoseconds horizon_tai_ns) const;
   void run_on_all(EngineTask& task) const;
 

@@ -232,6 +232,7 @@ class Engine {
   void set_serve_until(Nanoseconds until_ns, Nanoseconds jumped_ns = 0) {
     authority_.ownership.set_serve_until(until_ns, jumped_ns);
   }
+  void set_service(std::uint64_t service) { authority_.ownership.set_service(service); }
   // Called by a task. The caller owns the duties and keeps them alive until the next call. A full
   // pass of drop_foreign() must follow: a slot whose epoch changed has had other owners, and is
   // answered kMoving until it is emptied.

@@ -39,8 +39,9 @@ struct EngineOptions {
   std::vector<NamespaceOptions> namespaces;
   TimeSource time_source = TimeSource::kUnstated;  // told to whoever asks for the time
   std::uint32_t epoch = 1;                         // raised at every start; below 2^23
-  SecretKey node_secret;  // random at every start: signs cookies, makes session nonces
-  SecretKey ticket_key;   // the same in every incarnation of the node: signs tickets
+  SecretKey node_secret;      // random at every start: signs cookies, makes session nonces
+  SecretKey ticket_key;       // the same in every incarnation of the node: signs tickets
+  std::uint64_t service = 0;  // of a single node; see wire::CookieReply
   std::vector<FormerTicketKey> former_ticket_keys;  // old or upcoming keys that are also accepted
   Nanoseconds term_min_ns = 50 * kMillisecond;
   Nanoseconds term_default_ns = 5 * kSecond;

@@ -39,6 +39,12 @@ Sessions::Sessions(Ledger& ledger, Outputs& out, Authority& authority, Claims& c
 wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_key,
                                const wire::OpenRequest& request, const RequestContext& context) {
   wire::OpenReply reply;
+  const auto name_service = [&] {
+    wire::as<wire::CookieReply>(reply).is_single = ledger_.options.has_peers ? 0 : 1;
+    wire::as<wire::CookieReply>(reply).service = authority_.ownership.service();
+  };
+  // A node that its cluster has left behind must not pass for a second service.
+  if (!ledger_.options.has_peers) name_service();
   if (context.now.state == ClockState::kLost) {
     reply.status = Status::kClockLost;
     return reply;
@@ -56,6 +62,7 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
       gate_.admit({client_id, request, context}, authority_.ownership.duties());
   if (!admitted) {
     reply.status = Status::kCookie;
+    name_service();
     reply.cookie = gate_.cookie_for({client_id, request, context});
     // Like the cookie, the pass reaches only a client at this address.
     if (ledger_.options.clustered && (request.flags & wire::kWithPass) != 0) {
@@ -75,7 +82,13 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
     reply.status = Status::kFull;
     return reply;
   }
+  return accept({client_id, request, context}, index);
+}
+
+wire::OpenReply Sessions::accept(const OpenGate::Open& open, std::uint32_t index) const {
+  const wire::OpenRequest& request = open.request;
   const Session& session = ledger_.sessions.at(index);
+  wire::OpenReply reply;
   reply.slots = session.slot_count;
   reply.session_id = session.id;
   reply.node_nonce = node_nonce(session, request.client_nonce);
@@ -88,7 +101,7 @@ wire::OpenReply Sessions::open(std::uint64_t client_id, const SecretKey& client_
   reply.hold_max_ms = ledger_.namespaces.options(request.namespace_id).hold_max_ms;
   if (ledger_.options.clustered) {
     reply.features |= wire::kGivesPasses;
-    reply.pass = gate_.pass_for({client_id, request, context});
+    reply.pass = gate_.pass_for(open);
   }
   if (authority_.ownership.awaits_former_sessions()) reply.features |= wire::kAwaitsReclaims;
   if (ledger_.options.takes_segments) reply.features |= wire::kTakesSegments;

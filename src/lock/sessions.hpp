@@ -67,6 +67,7 @@ class Sessions {
                                     const wire::OpenRequest& request,
                                     const RequestContext& context);
   [[nodiscard]] SecretKey nobodys_key(const Session& session) const;
+  [[nodiscard]] wire::OpenReply accept(const OpenGate::Open& open, std::uint32_t index) const;
   [[nodiscard]] wire::Bytes16 node_nonce(const Session& session,
                                          const wire::Bytes16& client_nonce) const;
   void lease_passed(std::uint32_t session, const ClockReading& now, Nanoseconds unread_ns);

@@ -1,6 +1,7 @@
 // Node: derives the engines' options from the configuration and the recorded state.
 #include <algorithm>
 
+#include "hw/os/fresh_random.hpp"
 #include "src/node/node.hpp"
 #include "src/node/state/former_peers.hpp"
 #include "src/node/threads/clock_sources.hpp"
@@ -38,6 +39,9 @@ EngineOptions Node::engine_options() const {
   engine.term_max_ns = options_.lease.term_max_ms * kMillisecond;
   engine.service_tag = service_tag(options_);
   engine.has_peers = has_peers_;
+  const std::uint64_t start = fresh_random();
+  engine.service = has_peers_ ? 0 : start | 1U;
+  engine.sessions.first_generation = static_cast<std::uint32_t>(start >> 32U);
   engine.has_standby = engine.has_peers && options_.cluster.standby;
   engine.clustered = engine.has_peers || lcores_.size() > 1;
   engine.ready_after_tai_ns = life_->leases_before().of_all();

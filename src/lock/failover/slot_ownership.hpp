@@ -32,7 +32,8 @@ class SlotOwnership {
         every_slot_{DutyState::kServed, false, options.epoch, options.ready_after_tai_ns},
         same_duty_(options.clustered ? &kForeign : &every_slot_),
         ready_after_ns_(options.ready_after_tai_ns),
-        serve_until_ns_(options.clustered ? kLongAgo : kNever) {}
+        serve_until_ns_(options.clustered ? kLongAgo : kNever),
+        service_(options.service) {}
 
   [[nodiscard]] const SlotDuty& duty_of(const LockKey& name) const {
     return same_duty_ != nullptr ? *same_duty_ : own_duty_of(name);
@@ -49,6 +50,9 @@ class SlotOwnership {
     serve_until_ns_.store(until_ns, std::memory_order_relaxed);
     serve_jumped_ns_.store(jumped_ns, std::memory_order_release);
   }
+  // See wire::CookieReply. writer: the cluster thread.
+  void set_service(std::uint64_t service) { service_.store(service, std::memory_order_relaxed); }
+  [[nodiscard]] std::uint64_t service() const { return service_.load(std::memory_order_relaxed); }
   // By the clock of `now`.
   [[nodiscard]] Nanoseconds serve_until(const ClockReading& now) const {
     const Nanoseconds jumped_ns = serve_jumped_ns_.load(std::memory_order_acquire);
@@ -204,6 +208,7 @@ class SlotOwnership {
   bool stopped_ = false;
   std::atomic<Nanoseconds> serve_until_ns_;
   std::atomic<Nanoseconds> serve_jumped_ns_{0};
+  std::atomic<std::uint64_t> service_;
   Unreachable unreachable_;
 };
 

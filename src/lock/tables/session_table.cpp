@@ -10,6 +10,7 @@ SessionTable::SessionTable(const Limits& limits, std::uint32_t epoch,
       origins_(limits.sessions_max, memory),
       slots_(limits.sessions_max, limits.slots_per_session,
              std::min(limits.wide_sessions_max, limits.sessions_max), memory),
+      first_generation_(limits.first_generation),
       epoch_(static_cast<std::uint16_t>(epoch)) {
   DRIFTLOCK_ASSERT(limits.sessions_max > 0 && limits.sessions_max <= kSessionsMax);
   for (std::uint32_t i = limits.sessions_max; i-- > 0;) {
@@ -30,7 +31,8 @@ std::uint32_t SessionTable::allocate(bool encrypted) {
     return kNil;
   }
   Session& session = sessions_[index];
-  const std::uint64_t generation = ((session.id >> kIndexBits) + 1) & (kSessionsMax / 2 - 1);
+  const std::uint64_t last = session.id != 0 ? session.id >> kIndexBits : first_generation_;
+  const std::uint64_t generation = (last + 1) & (kSessionsMax / 2 - 1);
   session = Session{};
   origins_[index] = {};
   session.state = SessionState::kActive;

@@ -86,6 +86,9 @@ class SessionTable {
     std::uint32_t sessions_max = 1024;
     std::uint32_t slots_per_session = 16;
     std::uint32_t wide_sessions_max = 0;  // see RequestSlots
+    // Random, because a node that has lost its state repeats its epochs. Its former clients must
+    // hear that their sessions are unknown, which they do not if others have the same ids.
+    std::uint32_t first_generation = 0;
   };
 
   SessionTable(const Limits& limits, std::uint32_t epoch, std::pmr::memory_resource* memory);
@@ -192,6 +195,7 @@ class SessionTable {
   std::pmr::vector<Session> sessions_;
   std::pmr::vector<Origin> origins_;
   RequestSlots slots_;
+  std::uint32_t first_generation_;
   std::uint16_t epoch_;
   std::uint32_t free_head_ = kNil;
   std::uint32_t linger_head_ = kNil;  // oldest first

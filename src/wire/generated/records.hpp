@@ -126,6 +126,20 @@ struct [[gnu::packed, gnu::may_alias]] OpenReply {
 };
 static_assert(sizeof(OpenReply) == 96);
 
+// Further fields of an OpenReply with the status `cookie`, and of a single node's refusals.
+struct [[gnu::packed, gnu::may_alias]] CookieReply {
+  Op op = Op::kOpen;
+  Status status = Status::kOk;
+  std::array<std::uint8_t, 1> reserved_2{};
+  // 1: the node belongs to no cluster
+  std::uint8_t is_single = 0;
+  std::array<std::uint8_t, 4> reserved_4{};
+  // the same at all nodes of a cluster. A single node draws it at every start. 0: not stated
+  std::uint64_t service = 0;
+  std::array<std::uint8_t, 80> reserved_16{};
+};
+static_assert(sizeof(CookieReply) == 96);
+
 // What a probe has seen of one session since its previous report.
 struct [[gnu::packed, gnu::may_alias]] ProbeReport {
   Op op = Op::kProbeReport;

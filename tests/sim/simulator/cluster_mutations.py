@@ -114,8 +114,8 @@ CLUSTER_MUTATIONS = [
     ("late-errors-believed", "errors about a former session end the new one", [
         ("src/client/session/session_core.cpp", "  session_.sent.forget_all();",
          "  if (!MUTANT) session_.sent.forget_all();"),
-        ("src/client/session/session_core.cpp", "  if (holds_by_lease() && header.epoch == session_.epoch)",
-         "  if (!MUTANT && holds_by_lease() && header.epoch == session_.epoch)")]),
+        ("src/client/session/session_core.cpp", "  if (holds_by_lease() && is_same_node)",
+         "  if (!MUTANT && holds_by_lease() && is_same_node)")]),
     ("tokens-without-lanes", "every move costs the range of an epoch, even ahead of the clock", [
         ("src/cluster/member/token_floor.cpp", "uses_ranges = ranges_are_past ||", "uses_ranges = MUTANT || ranges_are_past ||")]),
     ("lanes-of-all-slots", "an owner uses the lanes of other owners", [
