@@ -1,5 +1,6 @@
 #include "hw/client/connect.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <filesystem>
@@ -7,7 +8,6 @@
 #include <string_view>
 
 #include "hw/client/key_file.hpp"
-#include "hw/client/settings_file.hpp"
 #include "hw/client/udp_transport.hpp"
 
 namespace driftlock {
@@ -20,66 +20,52 @@ std::string_view variable(const char* name) {
 
 // An empty variable counts as unset.
 template <typename T>
-Status read_number(const char* name, T& number) {
+Status read_number(const char* name, std::optional<T>& number) {
   constexpr std::string_view kBlanks = " \t\r\n";
   std::string_view text = variable(name);
-  if (text.empty()) return done();
+  if (number || text.empty()) return done();
   text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
   text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
-  const auto read = std::from_chars(text.begin(), text.end(), number);
+  const auto read = std::from_chars(text.begin(), text.end(), number.emplace());
   if (read.ec == std::errc() && read.ptr == text.end()) return done();
   return Error{std::string(name) + ": \"" + std::string(text) +
                "\" is not a whole number in range"};
 }
 
+std::string first_of(std::initializer_list<std::string_view> texts) {
+  const auto* first = std::ranges::find(texts, false, &std::string_view::empty);
+  return std::string(first != texts.end() ? *first : "");
+}
+
 }  // namespace
 
-Result<ClientEnvironment> client_environment(const char* key_file, std::uint16_t namespace_id) {
-  const SettingsPath path = settings_path();
-  const Result<SettingsFile> file = read_settings_file(path);
-  const bool has_key = key_file != nullptr || !variable("DRIFTLOCK_KEY_FILE").empty();
-  const bool needs_file = path.is_named || !has_key || variable("DRIFTLOCK_SERVER").empty();
-  if (!file.ok() && needs_file) return file.error();
-  ClientEnvironment found;
-  if (!file.ok()) {
-    found.warning = file.error().message + "; the file is ignored";
-    return client_variables(found);
-  }
-  if (!file->server.empty()) found.server = file->server;
-  found.telling = {.what = file->tell, .usual_text = file->description};
-  if (!has_key) {
-    if (!file->key_file.empty()) found.key_file = file->key_file;
-    found.client_id = file->client_id;
-  }
-  if (path.is_named) {
-    found.namespace_id = file->namespace_id;
-  } else if (file->namespace_id != 0 && namespace_id == 0 &&
-             variable("DRIFTLOCK_NAMESPACE").empty()) {
-    found.warning = path.path + " sets namespace " + std::to_string(file->namespace_id) +
-                    ", but this program locks in namespace 0. To follow the file, set "
-                    "DRIFTLOCK_CONFIG=" +
-                    path.path + "; to stay, set DRIFTLOCK_NAMESPACE=0";
-  }
-  return client_variables(found);
-}
-
-Result<ClientEnvironment> client_variables(ClientEnvironment defaults) {
-  ClientEnvironment found = std::move(defaults);
-  if (const auto server = variable("DRIFTLOCK_SERVER"); !server.empty()) found.server = server;
-  if (const auto file = variable("DRIFTLOCK_KEY_FILE"); !file.empty()) found.key_file = file;
-  for (const Status& status : {read_number("DRIFTLOCK_CLIENT_ID", found.client_id),
-                               read_number("DRIFTLOCK_NAMESPACE", found.namespace_id)}) {
+Result<ClientEnvironment> client_environment(ChosenSettings chosen) {
+  std::optional<std::uint64_t> client_id;
+  if (chosen.client_id != 0) client_id = chosen.client_id;
+  for (const Status& status : {read_number("DRIFTLOCK_CLIENT_ID", client_id),
+                               read_number("DRIFTLOCK_NAMESPACE", chosen.namespace_id)}) {
     if (!status.ok()) return status.error();
   }
+  const std::string server = first_of({chosen.server, variable("DRIFTLOCK_SERVER")});
+  const std::string key_file = first_of({chosen.key_file, variable("DRIFTLOCK_KEY_FILE")});
+  const SettingsPath path = settings_path();
+  const Result<SettingsFile> read = read_settings_file(path);
+  const bool has_place = !chosen.server.empty() || (!server.empty() && chosen.namespace_id);
+  if (!read.ok() && (path.is_named || !has_place || key_file.empty())) return read.error();
+  const SettingsFile file = read.ok() ? read.value() : SettingsFile{};
+  if (!chosen.namespace_id && !chosen.server.empty()) {
+    const Status apart = check_own_server(chosen.server, file, path.path);
+    if (!apart.ok()) return apart.error();
+    chosen.namespace_id = 0;
+  }
+  ClientEnvironment found;
+  found.server = first_of({server, file.server, found.server});
+  found.key_file = first_of({key_file, file.key_file, found.key_file});
+  found.client_id = client_id.value_or(key_file.empty() ? file.client_id : 0);
+  found.namespace_id = chosen.namespace_id.value_or(file.namespace_id);
+  found.telling = {.what = file.tell, .usual_text = file.description};
+  if (!read.ok()) found.warning = read.error().message + "; the file is ignored";
   return found;
-}
-
-std::string ignored_namespace_warning(std::uint16_t namespace_id) {
-  const std::string named(variable("DRIFTLOCK_NAMESPACE"));
-  if (namespace_id != 0 || named.find_first_not_of('0') == std::string::npos) return "";
-  return "DRIFTLOCK_NAMESPACE=" + named +
-         " is ignored, because this program names its server or its namespace: it locks in "
-         "namespace 0";
 }
 
 void use_key(const ClientKey& key, const std::string& key_file, client::SessionOptions& session) {

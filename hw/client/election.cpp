@@ -131,9 +131,9 @@ void watch(Client& client, std::string_view key,
            SuspensionNews suspensions) {
   ChangeFilter filter(suspensions);
   LockClaims claims;
-  for (bool goes_on = true; goes_on && client.usable().ok();) {
+  for (bool goes_on = true; goes_on && !client.is_closing();) {
     const auto answer = client.next_change(key, filter.number(), stop);
-    if (stop.stop_requested()) return;
+    if (stop.stop_requested() || client.is_closing()) return;
     if (answer.ok() && answer->reply.status == wire::Status::kTimeout) {
       claims.follows_gap = false;
       goes_on = !filter.take_silence() || told(claims);

@@ -8,6 +8,7 @@ hw_client_sources = files(
   'program_reports.cpp',
   'server_names.cpp',
   'settings_file.cpp',
+  'spare_socket.cpp',
   'system_transport.cpp',
   'udp_transport.cpp',
 )

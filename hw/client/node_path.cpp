@@ -59,10 +59,8 @@ Status NodePath::reconnect() {
 
 Status NodePath::send(std::span<const std::uint8_t> datagram, Nanoseconds now_ns,
                       std::unique_lock<std::mutex>& held) {
-  if (!socket_) {
-    if (Status connected = reconnect(); !connected.ok()) return connected;
-  } else if (unanswered_ >= kUnansweredMin && now_ns - first_unanswered_ns_ >= patience_ns_ &&
-             reconnect().ok()) {
+  if (unanswered_ >= kUnansweredMin && now_ns - first_unanswered_ns_ >= patience_ns_ &&
+      reconnect().ok()) {
     patience_ns_ = std::min(2 * patience_ns_, kPatienceMaxNs);  // the path may only be slow
   }
   if (unanswered_++ == 0) first_unanswered_ns_ = now_ns;

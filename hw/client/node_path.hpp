@@ -21,10 +21,12 @@ class NodePath {
   NodePath(const SocketAddress& node, int poll) : node_(node), poll_(poll) {}
 
   [[nodiscard]] Endpoint node() const { return node_.endpoint(); }
-  // Opens a new socket. An Error: there is no route.
+  [[nodiscard]] const SocketAddress& address() const { return node_; }
+  [[nodiscard]] bool has_socket() const { return socket_ != nullptr; }
+  // Opens a new socket. An Error: there is no route, or no descriptor.
   [[nodiscard]] Status reconnect();
   // Unlocks `held`, which guards this object, during the system call: the answer may arrive before
-  // the call returns.
+  // the call returns. Requires a socket.
   [[nodiscard]] Status send(std::span<const std::uint8_t> datagram, Nanoseconds now_ns,
                             std::unique_lock<std::mutex>& held);
   // The same with segmentation offload. If false, nothing was sent, and send() is to be used.

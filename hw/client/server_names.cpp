@@ -130,4 +130,15 @@ Status check_servers(const std::string& servers) {
   return done();
 }
 
+bool share_a_server(const std::string& servers, const std::string& others) {
+  const auto plain = [](const std::string& server) {
+    const Result<ServerName> name = parse_server(server);
+    if (!name.ok()) return std::pair(server, std::uint16_t{0});
+    const auto literal = SocketAddress::parse(name->host);
+    return std::pair(literal ? literal->text() : name->host, name->port);
+  };
+  const std::vector<std::string> list = split_at_commas(servers);
+  return std::ranges::find_first_of(list, split_at_commas(others), {}, plain, plain) != list.end();
+}
+
 }  // namespace driftlock

@@ -29,5 +29,7 @@ class ServerNames {
 
 // Checks the syntax and port numbers of a server list.
 [[nodiscard]] Status check_servers(const std::string& servers);
+// Whether two lists have a host and port in common. It resolves no name.
+[[nodiscard]] bool share_a_server(const std::string& servers, const std::string& others);
 
 }  // namespace driftlock

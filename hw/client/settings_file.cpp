@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "hw/client/process_description.hpp"
+#include "hw/client/server_names.hpp"
 #include "hw/client/toml_file.hpp"
 
 namespace driftlock {
@@ -97,6 +98,18 @@ Result<SettingsFile> read_settings_file(const SettingsPath& file) {
     if (std::filesystem::exists(beside, ignored)) settings.key_file = beside;
   }
   return settings;
+}
+
+Status check_own_server(const std::string& server, const SettingsFile& file,
+                        const std::string& path) {
+  if (file.namespace_id == 0 ||
+      !share_a_server(server, file.server.empty() ? kUsualServer : file.server))
+    return done();
+  const std::string number = std::to_string(file.namespace_id);
+  return Error{path + " sets namespace " + number + " for " + server +
+               ", but this program names that server and no namespace. Name the namespace too, or "
+               "set DRIFTLOCK_NAMESPACE to " +
+               number + " or 0"};
 }
 
 }  // namespace driftlock

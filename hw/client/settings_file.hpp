@@ -8,6 +8,8 @@
 
 namespace driftlock {
 
+inline constexpr const char* kUsualServer = "127.0.0.1:4780";
+
 struct SettingsPath {
   std::string path;
   bool is_named = false;  // by the user; then the file must exist
@@ -26,5 +28,10 @@ struct SettingsFile {
   std::uint16_t namespace_id = 0;
 };
 [[nodiscard]] Result<SettingsFile> read_settings_file(const SettingsPath& file);
+
+// For a program that names its own server, and no namespace: it locks in namespace 0. An Error if
+// the file at `path` puts other programs of that server into another namespace.
+[[nodiscard]] Status check_own_server(const std::string& server, const SettingsFile& file,
+                                      const std::string& path);
 
 }  // namespace driftlock

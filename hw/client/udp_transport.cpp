@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/timex.h>
 #include <unistd.h>
@@ -70,6 +69,10 @@ Result<std::unique_ptr<UdpTransport>> UdpTransport::open(const std::string& serv
   if (poll < 0 || waker < 0) return Error{failure("no descriptors")};
   const Status routed = transport->path_to(transport->servers().front()).reconnect();
   if (!routed.ok()) return Error{"cannot reach " + servers + ": " + routed.error().message};
+  for (const SocketAddress& server : transport->names_.addresses()) {
+    if (!std::ranges::contains(transport->spares_, server.family(), &SpareSocket::family))
+      transport->spares_.emplace_back(server.family(), poll);
+  }
   return transport;
 }
 
@@ -100,7 +103,13 @@ NodePath& UdpTransport::path_to(const Endpoint& node) {
 Status UdpTransport::send(const Endpoint& to, std::span<const std::uint8_t> datagram) {
   const NotCancellable meanwhile;
   std::unique_lock held(mutex_);
-  return path_to(to).send(datagram, read_clock_ns(CLOCK_MONOTONIC_COARSE), held);
+  NodePath& path = path_to(to);
+  if (const Status connected = path.has_socket() ? done() : path.reconnect(); !connected.ok()) {
+    const auto spare = std::ranges::find(spares_, path.address().family(), &SpareSocket::family);
+    return spare != spares_.end() && spare->send(path.address(), datagram).ok() ? done()
+                                                                                : connected;
+  }
+  return path.send(datagram, read_clock_ns(CLOCK_MONOTONIC_COARSE), held);
 }
 
 Status UdpTransport::send_segments(const Endpoint& to, std::span<const std::uint8_t> datagrams,
@@ -123,6 +132,9 @@ Result<std::size_t> UdpTransport::take(std::span<std::uint8_t> buffer, Endpoint&
     if (bytes.ok() && bytes.value() == 0) continue;
     from = path.node();
     return bytes;
+  }
+  for (SpareSocket& spare : spares_) {
+    if (const std::size_t bytes = spare.receive(buffer, from); bytes != 0) return bytes;
   }
   return std::size_t{0};
 }
@@ -182,17 +194,7 @@ client::LocalTime SystemClock::read() {
 }
 
 SecretKey random_seed() {
-  SecretKey seed;
-  const ssize_t bytes = getrandom(seed.words.data(), sizeof(seed.words), 0);
-  DRIFTLOCK_ASSERT(bytes == sizeof(seed.words));
-  return seed;
-}
-
-std::uint64_t fresh_random() {
-  std::uint64_t bits = 0;
-  const ssize_t bytes = getrandom(&bits, sizeof(bits), 0);
-  DRIFTLOCK_ASSERT(bytes == sizeof(bits));
-  return bits;
+  return fresh_bits<SecretKey>();
 }
 
 Result<std::unique_ptr<Client>> connect_udp(const std::string& server, ClientOptions options) {

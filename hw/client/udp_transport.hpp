@@ -14,8 +14,10 @@
 
 #include "hw/client/node_path.hpp"
 #include "hw/client/server_names.hpp"
+#include "hw/client/spare_socket.hpp"
 #include "hw/client/system_transport.hpp"
 #include "hw/os/descriptor_watch.hpp"
+#include "hw/os/fresh_random.hpp"
 #include "src/base/result.hpp"
 #include "src/client/blocking/client.hpp"
 #include "src/client/local_time.hpp"
@@ -55,8 +57,9 @@ class UdpTransport final : public SystemTransport {
   const int waker_;  // eventfd
   std::optional<DescriptorWatch> watch_;
   ServerNames names_;
-  std::mutex mutex_;            // send() may make a socket while receive() waits
-  std::deque<NodePath> paths_;  // addresses are stable
+  std::mutex mutex_;                 // send() may make a socket while receive() waits
+  std::deque<NodePath> paths_;       // addresses are stable
+  std::vector<SpareSocket> spares_;  // one for each family of the servers
 };
 
 // CLOCK_BOOTTIME, which counts on through a suspend, for local instants; CLOCK_REALTIME and the
@@ -78,8 +81,6 @@ class SystemClock final : public client::LocalClock {
 
 // 256 bits from the kernel.
 [[nodiscard]] SecretKey random_seed();
-// From the kernel, which reseeds itself if its virtual machine is restored from a snapshot.
-[[nodiscard]] std::uint64_t fresh_random();
 
 // A client over UDP: fills in the seed, for messages the node's name, and what describes the
 // client.

@@ -65,6 +65,7 @@ void log_loss(const client::Event& event) {
   if (event.kind == client::EventKind::kLost && event.locks != 0)
     warn("the lease has ended; locks lost: " + std::to_string(event.locks));
   if (event.kind == client::EventKind::kCannotResume) warn(client::kCannotResumeText);
+  if (event.kind == client::EventKind::kTwoServices) warn(event.text);
 }
 
 // A structure whose size was forgotten would be taken for an empty one.
@@ -188,73 +189,75 @@ void signal_outcome(driftlock_client& owner, const Outcome& outcome) {
   static_cast<void>(!write(owner.descriptor, &one, sizeof(one)));
 }
 
-int connect_as(const driftlock_options& options, driftlock::Telling telling,
-               driftlock_client** out) {
-  if (options.server == nullptr || options.key_file == nullptr) {
-    return fail(DRIFTLOCK_INVALID, "server and key_file must be set");
+driftlock::ChosenSettings chosen_in(const driftlock_options& options) {
+  driftlock::ChosenSettings chosen{.client_id = options.client_id};
+  if (options.server != nullptr) chosen.server = options.server;
+  if (options.key_file != nullptr) chosen.key_file = options.key_file;
+  if (options.namespace_id != 0 || options.names_namespace != 0)
+    chosen.namespace_id = options.namespace_id;
+  return chosen;
+}
+
+Result<driftlock::ClientOptions> client_options_of(const driftlock_options& options,
+                                                   driftlock::ClientEnvironment told) {
+  for (const driftlock::Status& status :
+       {driftlock::check_servers(told.server),
+        driftlock::check_resume_within(options.resume_within_ns)}) {
+    if (!status.ok()) return status.error();
   }
-  if (const driftlock::Status spelt = driftlock::check_servers(options.server); !spelt.ok())
-    return fail(DRIFTLOCK_INVALID, spelt.error().message);
   if (options.slots == 1 || options.slots > wire::kSlotsMax)
-    return fail(DRIFTLOCK_INVALID, "slots is 2 to 255, not " + std::to_string(options.slots));
-  if (const auto fits = driftlock::check_resume_within(options.resume_within_ns); !fits.ok())
-    return fail(DRIFTLOCK_INVALID, fits.error().message);
+    return Error{"slots is 2 to 255, not " + std::to_string(options.slots)};
   std::optional<std::uint64_t> id;
-  if (options.client_id != 0) id = options.client_id;
-  const Result<driftlock::ClientKey> key = driftlock::load_client_key(options.key_file, id);
-  if (!key.ok()) return fail(DRIFTLOCK_INVALID, key.error().message);
-  if (const std::string ignored = driftlock::ignored_namespace_warning(options.namespace_id);
-      !ignored.empty())
-    warn(ignored);
+  if (told.client_id != 0) id = told.client_id;
+  const Result<driftlock::ClientKey> key = driftlock::load_client_key(told.key_file, id);
+  if (!key.ok()) return key.error();
+  driftlock::ClientOptions made;
+  driftlock::use_key(key.value(), told.key_file, made.session);
+  made.session.slots = static_cast<std::uint8_t>(options.slots);
+  made.session.term_ns = options.term_ns;
+  made.session.lock_delay_ms = options.lock_delay_ms;
+  made.session.resume_within_ns = options.resume_within_ns;
+  made.session.take_advances = options.early_grants != 0;
+  made.namespace_id = told.namespace_id;
+  if (options.description != nullptr) told.telling.text = options.description;
+  const driftlock::ClientDescription description = driftlock::describe_process(told.telling);
+  if (const driftlock::Status fits = driftlock::check_description(description); !fits.ok())
+    return fits.error();
+  made.session.description = description.lines();
+  made.is_described = true;
+  made.short_waits_time_out = true;
+  made.is_lazy = options.lazy != 0;
+  made.patience_ns = options.timeout_ns > 0 ? options.timeout_ns : 5 * driftlock::kSecond;
+  return made;
+}
+
+int connect_as(const driftlock_options& options, driftlock_client** out) {
+  const auto told = driftlock::client_environment(chosen_in(options));
+  if (!told.ok()) return fail(DRIFTLOCK_INVALID, told.error().message);
+  if (!told->warning.empty()) warn(told->warning);
+  Result<driftlock::ClientOptions> wanted = client_options_of(options, told.value());
+  if (!wanted.ok()) return fail(DRIFTLOCK_INVALID, wanted.error().message);
   auto made = std::make_unique<driftlock_client>();
   made->descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (made->descriptor < 0) return fail(DRIFTLOCK_INVALID, "no descriptor is free");
-  made->timeout_ns = options.timeout_ns > 0 ? options.timeout_ns : 5 * driftlock::kSecond;
-  driftlock::ClientOptions client_options;
-  driftlock::use_key(key.value(), options.key_file, client_options.session);
-  client_options.session.slots = static_cast<std::uint8_t>(options.slots);
-  client_options.session.term_ns = options.term_ns;
-  client_options.session.lock_delay_ms = options.lock_delay_ms;
-  client_options.session.resume_within_ns = options.resume_within_ns;
-  client_options.session.take_advances = options.early_grants != 0;
-  client_options.namespace_id = options.namespace_id;
-  if (options.description != nullptr) telling.text = options.description;
-  const driftlock::ClientDescription description = driftlock::describe_process(telling);
-  if (const driftlock::Status fits = driftlock::check_description(description); !fits.ok())
-    return fail(DRIFTLOCK_INVALID, fits.error().message);
-  client_options.session.description = description.lines();
-  client_options.is_described = true;
-  client_options.short_waits_time_out = true;
-  client_options.is_lazy = options.lazy != 0;
-  client_options.patience_ns = made->timeout_ns;
-  client_options.on_event = [owner = made.get(), callback = options.on_event,
-                             user = options.user](const client::Event& event) {
+  made->timeout_ns = wanted->patience_ns;
+  wanted->on_event = [owner = made.get(), callback = options.on_event,
+                      user = options.user](const client::Event& event) {
     const int number = event_number(event.kind);
     const InCallback marked(owner);
+    if (event.kind == client::EventKind::kTwoServices) owner->has_two_services = true;
     log_loss(event);
     if (callback != nullptr && number >= 0 && !owner->disconnected) callback(user, number);
   };
   Result<std::unique_ptr<Client>> connected =
-      driftlock::connect_udp(options.server, std::move(client_options));
-  if (!connected.ok()) return fail(DRIFTLOCK_NO_ANSWER, connected.error().message);
+      driftlock::connect_udp(told->server, std::move(wanted).value());
+  if (!connected.ok()) {
+    return fail(made->has_two_services ? DRIFTLOCK_INVALID : DRIFTLOCK_NO_ANSWER,
+                connected.error().message);
+  }
   made->client = std::move(connected).value();
   *out = made.release();
   return DRIFTLOCK_OK;
-}
-
-int connect_by_environment(driftlock_options options, driftlock_client** out) {
-  const Result<driftlock::ClientEnvironment> told =
-      options.server != nullptr
-          ? driftlock::client_variables()
-          : driftlock::client_environment(options.key_file, options.namespace_id);
-  if (!told.ok()) return fail(DRIFTLOCK_INVALID, told.error().message);
-  if (!told->warning.empty()) warn(told->warning);
-  if (options.server == nullptr) options.server = told->server.c_str();
-  if (options.key_file == nullptr) options.key_file = told->key_file.c_str();
-  if (options.client_id == 0) options.client_id = told->client_id;
-  if (options.namespace_id == 0 && options.names_namespace == 0)
-    options.namespace_id = told->namespace_id;
-  return connect_as(options, told->telling, out);
 }
 
 }  // namespace
@@ -287,9 +290,7 @@ int driftlock_connect(const driftlock_options* given, driftlock_client** out) {
   if (out == nullptr) return fail(DRIFTLOCK_INVALID, "no place for the client");
   *out = nullptr;
   if (!has_size(given, "driftlock_options")) return DRIFTLOCK_INVALID;
-  const driftlock_options options = copy_of(given);
-  if (given == nullptr || options.use_environment != 0) return connect_by_environment(options, out);
-  return connect_as(options, {}, out);
+  return connect_as(copy_of(given), out);
 }
 
 void driftlock_disconnect(driftlock_client* owner) {
@@ -369,7 +370,7 @@ int driftlock_release(driftlock_lock* lock) {
   if (!is_ours(*lock->owner->client)) return DRIFTLOCK_INVALID;
   const std::unique_ptr<driftlock_lock> owned(lock);
   if (calling_back == lock->owner)
-    return lock->lock.still_held() ? DRIFTLOCK_OK : DRIFTLOCK_NOT_HELD;
+    return lock->lock.is_granted() ? DRIFTLOCK_OK : DRIFTLOCK_NOT_HELD;
   const Result<wire::Status> answer = owned->owner->client->unlock(owned->lock);
   if (!answer.ok()) return fail(DRIFTLOCK_NO_ANSWER, answer.error().message);
   return static_cast<int>(answer.value());

@@ -56,7 +56,7 @@ int release_each(driftlock_client& owner, std::span<driftlock_lock*> locks) {
   for (driftlock_lock*& handle : locks) {
     if (handle == nullptr) continue;
     const bool is_plain =
-        !handle->reentrant && handle->owner == &owner && handle->lock.still_held();
+        !handle->reentrant && handle->owner == &owner && handle->lock.is_granted();
     if (is_plain && calling_back != &owner) {
       client::Operation& operation = operations.emplace_back();
       operation.op = wire::Op::kRelease;

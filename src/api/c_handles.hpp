@@ -57,13 +57,14 @@ struct driftlock_client {
   std::deque<Outcome> outcomes;
   int descriptor = -1;
   std::int64_t timeout_ns = 0;
-  bool disconnected = false;  // by a callback; writer and reader: the client's thread
+  bool disconnected = false;      // by a callback; writer and reader: the client's thread
+  bool has_two_services = false;  // writer: the client's thread; reader: a connect that has failed
   std::unique_ptr<driftlock::Client> client;
 
   // The client's thread writes to the descriptor until it ends, and its remaining locks refer to
   // the client.
   ~driftlock_client() {
-    if (client) client->close();
+    if (client) client->close_all();
     for (const Outcome& each : outcomes) delete each.lock;
     client.reset();
     if (descriptor >= 0) close(descriptor);

@@ -82,7 +82,7 @@ typedef void (*driftlock_lock_callback)(void* user, uint64_t operation, int outc
 
 typedef struct driftlock_options {
   size_t size;          /* sizeof(driftlock_options) */
-  const char* server;   /* "HOST:PORT" */
+  const char* server;   /* "HOST:PORT", or several nodes of one cluster with commas between */
   const char* key_file; /* this client's key, mode 0600 */
   uint64_t client_id;   /* which key of the file; 0 = the only one */
   int64_t term_ns;      /* lease term wanted; 0 = the node's default */
@@ -96,10 +96,10 @@ typedef struct driftlock_options {
    * all. */
   const char* description;
   int early_grants;    /* 1: the node may grant a lock before it is asked for */
-  int use_environment; /* 1: it fills in server, key_file, client_id, namespace_id if 0 */
+  int use_environment; /* has no effect */
   size_t slots;        /* the most operations under way at once: 2 to 255; 0 = as needed */
   int64_t lazy;        /* 1: connecting succeeds while no node answers; later calls wait for one */
-  int64_t names_namespace; /* 1: the environment does not replace a namespace_id of 0 */
+  int64_t names_namespace; /* 1: a namespace_id of 0 is meant, and not left unset */
   /* If a lease runs out, its locks are suspended for up to this time instead of lost; an hour at
    * most. See driftlock_await_resume(). */
   int64_t resume_within_ns;
@@ -120,7 +120,7 @@ typedef struct driftlock_lock_options {
   int64_t stands_by;    /* 1: as a candidate in an election; a long wait raises no alert */
   int64_t hold_min_ns;  /* least time from the grant until the lock is free; see driftlock_keep() */
   int64_t resizes;      /* 1: a semaphore that is in use with another size gets permits_max */
-  int64_t grace_ns;     /* the time that work gets to stop; 0 = 1 s for a leader, else none */
+  int64_t grace_ns;     /* the time that work gets to stop; 0 = 1 s, less with a short term */
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
@@ -137,17 +137,18 @@ const char* driftlock_version(void);
 typedef void (*driftlock_log_callback)(void* user, const char* line);
 void driftlock_set_log(driftlock_log_callback write, void* user);
 
-/* Opens a session. Without options, as the environment says: DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE,
- * DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE; else as /etc/driftlock/client.toml says; else
- * 127.0.0.1:4780 and /etc/driftlock/client.key. */
+/* Opens a session. `options` may be null. A setting that is null or 0 comes from the environment:
+ * DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE; else from
+ * /etc/driftlock/client.toml; else it is 127.0.0.1:4780 or /etc/driftlock/client.key. If the
+ * options name a server, that file's namespace does not apply. */
 int driftlock_connect(const driftlock_options* options, driftlock_client** client);
-/* Closes it: every lock is released, and pending callbacks get DRIFTLOCK_NO_ANSWER or
+/* Closes and frees it: every lock is released, and pending callbacks get DRIFTLOCK_NO_ANSWER or
  * DRIFTLOCK_CANCELLED. Null is allowed. */
 void driftlock_disconnect(driftlock_client* client);
-/* Blocking. Closes it likewise, but frees nothing, so other threads may still use it: their calls
- * end, and later calls fail. Free its locks and call driftlock_disconnect() afterwards.
- * It first tells running work to stop, and waits for that work for its grace or timeout_ns,
- * whichever is longer. If a leader calls it, it returns at once, and the close follows the work. */
+/* Blocking. Closes it while other threads may still use it. Their waits end, later acquires fail,
+ * and driftlock_still_held() is 0. Each lock stays taken until it is released, or its leader has
+ * returned; call driftlock_disconnect() afterwards. This call waits for leaders, for their grace or
+ * timeout_ns, whichever is longer. If a leader calls it, it returns at once. */
 int driftlock_close(driftlock_client* client);
 
 /* A stop lets one thread end the waits of another. */
@@ -261,7 +262,7 @@ int driftlock_lead_with(driftlock_client* client, const char* key, size_t key_le
  * before another client can get the lock, at a close, and, if `steps_down`, at a node's request.
  * State the grace in the acquire's options too, so that the term is long enough by now. */
 int driftlock_work_begin(driftlock_lock* lock, int64_t grace_ns, int steps_down);
-/* The runtime has ended all work of this client by force, so a close need not wait for it. */
+/* Begins a close that releases all locks at once, even if work still runs under them. */
 void driftlock_work_abandon(driftlock_client* client);
 /* Like driftlock_release_start(), for a grant that is not used: its least hold ends too. */
 void driftlock_decline(driftlock_lock* lock);
@@ -308,8 +309,8 @@ int driftlock_descriptor(driftlock_client* client);
 /* The next outcome, or DRIFTLOCK_PENDING. */
 int driftlock_next(driftlock_client* client, uint64_t* operation, driftlock_lock** lock);
 
-/* 1 until the node might grant the lock to another, whatever this program was doing. One clock
- * read, no system call. Once 0, it is 1 again only if the lock is resumed. */
+/* 1 until a grace before the node might grant the lock to another, whatever this program was doing.
+ * One clock read, no system call. Once 0, it is 1 again only if the lock is resumed. */
 int driftlock_still_held(const driftlock_lock* lock);
 int driftlock_state(const driftlock_lock* lock);
 /* Blocks while the lock is suspended. DRIFTLOCK_OK: it is held, with the same token, and no other
@@ -317,7 +318,7 @@ int driftlock_state(const driftlock_lock* lock);
  * stop came first. Work that was suspended goes on only after this call. If a leader returns
  * instead, its election makes the call, and then calls the leader again. */
 int driftlock_await_resume(const driftlock_lock* lock, int64_t wait_ns);
-/* How long the lock is sure to be held without another renewal. */
+/* How long driftlock_still_held() is sure to be 1 without another renewal. */
 int64_t driftlock_remaining_ns(const driftlock_lock* lock);
 /* Starts the lock's longest hold anew, without a request. 0 if the lock is lost. */
 int driftlock_extend(const driftlock_lock* lock);

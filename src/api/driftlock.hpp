@@ -42,8 +42,8 @@ class held_lock {
   ~held_lock() { driftlock_release(lock_); }
 
   explicit operator bool() const noexcept { return lock_ != nullptr; }
-  // True until the node might grant the lock to another. Once false, only a resumption makes it
-  // true.
+  // True until a grace before the node might grant the lock to another. Once false, only a
+  // resumption makes it true.
   [[nodiscard]] bool held() const noexcept { return lock_ && driftlock_still_held(lock_) != 0; }
   [[nodiscard]] std::uint64_t token() const noexcept { return lock_ ? driftlock_token(lock_) : 0; }
   [[nodiscard]] std::chrono::nanoseconds remaining() const noexcept {
@@ -64,7 +64,7 @@ class held_lock {
   std::error_code unlock() noexcept {
     const bool was_held = held();
     const int outcome = driftlock_release(std::exchange(lock_, nullptr));
-    return was_held ? api_detail::code(outcome) : errc::not_held;
+    return was_held || outcome == DRIFTLOCK_OK ? api_detail::code(outcome) : errc::not_held;
   }
   // Returns at once; the library repeats the release until it is answered.
   void unlock_nowait() noexcept { driftlock_release_start(std::exchange(lock_, nullptr)); }
@@ -121,6 +121,14 @@ using lock_handler = std::function<void(std::error_code, held_lock)>;
 using executor = std::function<void(std::function<void()>)>;
 
 namespace api_detail {
+
+template <class T>
+concept runs_later = requires {
+  typename T::promise_type;
+}
+|| requires(T& future) {
+  future.wait();
+};
 
 struct pending {
   client_ptr owner;
@@ -278,9 +286,19 @@ class connection {
     return api_detail::code(
         driftlock_lead_with(owner_.get(), name.data(), name.size(), &options, call, &work));
   }
-  // As driftlock_close(), for all copies.
+  // A future, a coroutine or a generator would run after the release. Finish it within `work`.
+  template <class Work>
+  requires api_detail::runs_later<std::invoke_result_t<Work&, const held_lock&>> std::error_code
+  lead(std::string_view, const lock_options&, Work)
+  const = delete;
+  // As driftlock_close(), for all copies. Each lock stays taken until it is unlocked or destroyed.
   void close() const {
     api_detail::check(api_detail::code(driftlock_close(owner_.get())), "close");
+  }
+  // Closes, and releases all locks at once, even if work still runs under them.
+  void abandon() const {
+    driftlock_work_abandon(owner_.get());
+    close();
   }
 
   // Both return false if the kept lock has ended already.
@@ -354,9 +372,9 @@ class connection {
   options.size = sizeof(options);
   options.server = given.server.empty() ? nullptr : given.server.c_str();
   options.key_file = given.key_file.empty() ? nullptr : given.key_file.c_str();
-  options.use_environment = given.server.empty() || given.key_file.empty();
   options.client_id = given.client_id;
-  options.namespace_id = given.namespace_id;
+  options.namespace_id = given.namespace_id.value_or(0);
+  options.names_namespace = given.namespace_id.has_value();
   options.term_ns = given.term.count();
   options.timeout_ns = given.timeout.count();
   options.lock_delay_ms = given.lock_delay.count();

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -90,7 +91,7 @@ struct connect_options {
   std::string server{};
   std::string key_file{};
   std::uint64_t client_id = 0;
-  std::uint16_t namespace_id = 0;
+  std::optional<std::uint16_t> namespace_id{};
   std::chrono::nanoseconds term{};
   std::chrono::nanoseconds timeout{};
   std::chrono::duration<std::uint32_t, std::milli> lock_delay{};

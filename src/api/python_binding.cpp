@@ -1,7 +1,9 @@
 // What the Python package calls in libdriftlock (tools/python/driftlock/binding.py has the other
 // side). No call back into Python, and no call that waits for a lock: the interpreter must stay
 // free to handle signals. The "1" in the names changes with these structures; a package that does
-// not find its own works without the library.
+// not find its own refuses the library.
+#include <sys/eventfd.h>
+
 #include <atomic>
 #include <cstring>
 #include <deque>
@@ -14,6 +16,7 @@
 namespace driftlock::python {
 
 constexpr int kNoAnswer = -1;
+constexpr int kInvalid = -2;
 constexpr int kPending = -3;
 
 // Packed by Python; the lock's name follows, or mode, length and key of each member of a group.
@@ -57,11 +60,23 @@ struct PythonSettings {
   bool early_grants;  // in what was padding, which ctypes clears
 };
 
+struct PythonTerms {
+  std::int64_t resume_within_ns;
+  std::int64_t connect_ns;
+  int bell;  // an eventfd that counts the answers for driftlock_python1_next(), and the end; or -1
+};
+
 struct PythonConnection {
+  void ring() {
+    changed.notify_all();
+    if (bell >= 0) eventfd_write(bell, 1);
+  }
+
   std::mutex mutex;  // guards `answered` and `ended`
   std::condition_variable changed;
   std::deque<client::OperationId> answered;
   bool ended = false;
+  int bell = -1;
   std::atomic<int> refusal = kNoAnswer;
   Nanoseconds patience_ns = 0;
   std::shared_ptr<Client> client;
@@ -189,10 +204,10 @@ void read_question(const Question& asked, const PythonConnection& connection,
 extern "C" {
 
 // Null if it fails; `failure` says why.
-PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* settings,
-                                                     std::int64_t resume_within_ns,
-                                                     Handle* failure) {
+PythonConnection* driftlock_python1_open(const PythonSettings* settings, const PythonTerms* terms,
+                                         Handle* failure) {
   auto connection = std::make_unique<PythonConnection>();
+  connection->bell = terms->bell;
   ClientKey key;
   key.id = settings->client_id;
   std::memcpy(key.key.words.data(), settings->key, sizeof(key.key.words));
@@ -202,7 +217,8 @@ PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* setti
   options.session.take_advances = settings->early_grants;
   options.session.term_ns = settings->term_ns;
   options.session.lock_delay_ms = settings->lock_delay_ms;
-  options.session.resume_within_ns = resume_within_ns;
+  options.session.resume_within_ns = terms->resume_within_ns;
+  options.connect_ns = terms->connect_ns;
   options.session.description = settings->description;
   options.namespace_id = settings->namespace_id;
   options.patience_ns = connection->patience_ns = settings->patience_ns;
@@ -210,6 +226,10 @@ PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* setti
   options.on_event = [&refusal = connection->refusal](const client::Event& event) {
     if (event.kind == client::EventKind::kOpenRefused) refusal = static_cast<int>(event.status);
     if (event.kind == client::EventKind::kCannotResume) warn_if_room(client::kCannotResumeText);
+    if (event.kind == client::EventKind::kTwoServices) {
+      refusal = kInvalid;
+      warn_if_room(event.text.c_str());
+    }
   };
   Result<std::unique_ptr<Client>> client = connect_udp(settings->servers, std::move(options));
   if (!client.ok()) {
@@ -220,7 +240,14 @@ PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* setti
   return connection.release();
 }
 
-// For earlier packages.
+// The symbols of a library stay.
+PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* settings,
+                                                     std::int64_t resume_within_ns,
+                                                     Handle* failure) {
+  const PythonTerms terms{.resume_within_ns = resume_within_ns, .connect_ns = 0, .bell = -1};
+  return driftlock_python1_open(settings, &terms, failure);
+}
+
 PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Handle* failure) {
   return driftlock_python1_connect_resuming(settings, 0, failure);
 }
@@ -239,12 +266,15 @@ std::uint64_t driftlock_python1_next(PythonConnection* connection) {
 void driftlock_python1_end(PythonConnection* connection) {
   if (!connection->client->is_ours()) return;
   const std::lock_guard held(connection->mutex);
-  connection->ended = true;
-  connection->changed.notify_all();
+  if (!std::exchange(connection->ended, true)) connection->ring();
+}
+
+void driftlock_python1_end_waits(PythonConnection* connection) {
+  connection->client->begin_close();
 }
 
 void driftlock_python1_close(PythonConnection* connection) {
-  connection->client->close();
+  connection->client->close_all();
 }
 
 void driftlock_python1_disconnect(PythonConnection* connection) {
@@ -270,7 +300,7 @@ int driftlock_python1_ask(PythonConnection* connection, Handle* handle, const Qu
     kept->finish(answer);
     const std::lock_guard held(connection->mutex);
     connection->answered.push_back(id);
-    connection->changed.notify_all();
+    if (!connection->ended) connection->ring();
   };
   const auto answer = connection->client->call_briefly(
       call.operation, asked->blocks != 0 ? kBlocksNs : 0, late, handle->id);
@@ -341,7 +371,16 @@ std::int64_t driftlock_python1_left_ns(const Handle* handle, int index) {
   const Nanoseconds now_ns = SystemClock().local_ns();
   if (hold.given_up || hold.view->state(now_ns) == client::HolderState::kLost) return 0;
   if (hold.work != nullptr) return hold.work->left_ns(now_ns);
-  return std::max<Nanoseconds>(hold.view->safe_until_ns() - now_ns, 0);
+  const auto alive = (*handle->call)->client.lock();
+  const bool is_held = alive && alive->standing_of(*hold.view, now_ns) == client::Standing::kHeld;
+  return is_held ? hold.view->steps_left_ns(now_ns) : 0;
+}
+
+// Also true during the grace, and while the client closes.
+bool driftlock_python1_is_granted(const Handle* handle, int index) {
+  const Hold& hold = (*handle->call)->holds[index];
+  return !hold.given_up && !hold.view->is_overlong() &&
+         hold.view->standing(SystemClock().local_ns()) == client::Standing::kHeld;
 }
 
 // The package itself remembers that work was suspended.

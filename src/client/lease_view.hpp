@@ -62,6 +62,9 @@ class LeaseView {
     return jeopardy_from_ns_.load(std::memory_order_acquire);
   }
   [[nodiscard]] bool lost() const { return lost_.load(std::memory_order_acquire); }
+  // See SessionLease::grace_ns().
+  [[nodiscard]] Nanoseconds grace_ns() const { return grace_ns_.load(std::memory_order_relaxed); }
+  void set_grace(Nanoseconds grace_ns) { grace_ns_.store(grace_ns, std::memory_order_relaxed); }
 
   void extend(Nanoseconds safe_until_ns, Nanoseconds jeopardy_from_ns) {
     jeopardy_from_ns_.store(jeopardy_from_ns, std::memory_order_release);
@@ -73,6 +76,7 @@ class LeaseView {
   const Nanoseconds resume_ns_;
   std::atomic<Nanoseconds> safe_until_ns_{kLongAgo};
   std::atomic<Nanoseconds> jeopardy_from_ns_{kLongAgo};
+  std::atomic<Nanoseconds> grace_ns_{0};
   std::atomic<bool> lost_{false};
 };
 
@@ -129,6 +133,21 @@ class LockView {
   [[nodiscard]] Nanoseconds granted_until_ns() const {
     return std::min(lease().safe_until_ns(), early_end_.at_ns());
   }
+  // Until then the program may begin a step: the lease leaves it a grace to finish.
+  [[nodiscard]] Nanoseconds steps_until_ns() const {
+    const LeaseView& own = lease();
+    return saturating_add(own.safe_until_ns(), -own.grace_ns());
+  }
+  [[nodiscard]] Nanoseconds steps_left_ns(Nanoseconds local_ns) const {
+    return std::max(std::min(steps_until_ns(), safe_until_ns()), local_ns) - local_ns;
+  }
+  // The program has been told that the lock is lost, although its grace is still running.
+  void mark_told() { was_told_.store(true); }
+  [[nodiscard]] bool was_told() const { return was_told_.load(); }
+  // Lets the lock end at `local_ns` at the latest, as if that were its longest hold.
+  void end_by(Nanoseconds local_ns) {
+    static_cast<void>(limit_.move_to(std::min(limit_.at_ns(), local_ns)));
+  }
   // An early grant is held only until `local_ns`, unless keep() is called.
   void hold_until(Nanoseconds local_ns) { early_end_.reset(local_ns); }
   // Turns an early grant into an ordinary hold. False if it has lapsed: a lock that was reported
@@ -153,14 +172,15 @@ class LockView {
   [[nodiscard]] const FinalDeadline& limit() const { return limit_; }
   // Starts the longest hold anew. False if the lock is lost.
   [[nodiscard]] bool extend(Nanoseconds local_ns) {
-    return standing(local_ns) != Standing::kLost &&
+    return standing(local_ns) != Standing::kLost && !was_told() &&
            limit_.move_to(saturating_add(local_ns, hold_max_ns_));
   }
 
   // For a program that has lifted the limit, and finds it passed.
   void mark_overlong() { is_overlong_.store(true, std::memory_order_relaxed); }
   [[nodiscard]] bool is_overlong() const {
-    return limit_.was_seen_passed() || is_overlong_.load(std::memory_order_relaxed);
+    return (limit_.was_seen_passed() && !was_told()) ||
+           is_overlong_.load(std::memory_order_relaxed);
   }
 
   void mark_failed() { has_failed_.store(true, std::memory_order_relaxed); }
@@ -200,6 +220,7 @@ class LockView {
     is_taken_back_.store(false, std::memory_order_relaxed);
     is_overlong_.store(false, std::memory_order_relaxed);
     has_failed_.store(false, std::memory_order_relaxed);
+    was_told_.store(false, std::memory_order_relaxed);
     lost_.store(false, std::memory_order_relaxed);
   }
   // Set once, under the client's mutex.
@@ -211,6 +232,7 @@ class LockView {
   void detach(Nanoseconds local_ns = kNever) {
     auto own = std::make_shared<LeaseView>(lease().resume_ns());
     own->extend(std::min(granted_until_ns(), local_ns), kLongAgo);
+    own->set_grace(lease().grace_ns());
     attach(std::move(own));
   }
 
@@ -227,6 +249,7 @@ class LockView {
   std::atomic<bool> is_taken_back_{false};
   std::atomic<bool> is_overlong_{false};
   std::atomic<bool> has_failed_{false};
+  std::atomic<bool> was_told_{false};
   FinalDeadline early_end_;
   FinalDeadline limit_;
   Nanoseconds hold_max_ns_ = kNever;

@@ -133,6 +133,10 @@ struct Operation {
   [[nodiscard]] std::string lock_name() const { return full_name.empty() ? name.key() : full_name; }
 };
 
+[[nodiscard]] constexpr bool is_acquire(wire::Op op) {
+  return op == wire::Op::kAcquire || op == wire::Op::kAcquireGroup;
+}
+
 enum class Verdict : std::uint8_t {
   kAnswered,     // the node's answer is in `reply`
   kUnreachable,  // no answer in time; what was asked may or may not have happened
@@ -185,6 +189,7 @@ enum class EventKind : std::uint8_t {
   kSuspended,  // the lease of the lock with this `token` has run out; kResumed or kRevoked follows
   kResumed,
   kCannotResume,  // the node had no room to store a hold, which therefore ends with its lease
+  kTwoServices,   // the client's servers are not one service, so it takes no lock
 };
 
 inline constexpr const char* kCannotResumeText =
@@ -198,6 +203,7 @@ struct Event {
   Nanoseconds pause_ns = 0;
   std::uint64_t token = 0;
   std::size_t locks = 0;  // kLost: the number of locks that were held
+  std::string text{};     // kTwoServices: for people
 };
 
 }  // namespace driftlock::client

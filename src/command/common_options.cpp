@@ -91,9 +91,17 @@ bool names_service_otherwise(Reach reach, const Settings& settings) {
 
 }  // namespace
 
+bool names_locks_at_server(const TypedLine& line) {
+  return use_of(line).reach == Reach::kServer && !is_listed("ping clock", line.command);
+}
+
+int usage_code(const TypedLine& line) {
+  return line.command == "run" || line.command == "lead" ? kExitRunFailed : kExitUsage;
+}
+
 int check_common_options(const TypedLine& line, const Settings& settings, const Report& report) {
   const CommandUse& use = use_of(line);
-  const int code = line.command == "run" || line.command == "lead" ? kExitRunFailed : kExitUsage;
+  const int code = usage_code(line);
   if (const Status used = check_unused(line, use, settings); !used.ok())
     return report.fail(code, "usage", "nothing was done: " + used.error().message);
   if (use.reach == Reach::kQuestion && !use.uses_namespace &&

@@ -16,6 +16,11 @@ struct TypedLine {
   std::vector<std::string> options;  // the long names of the common options and the command's
 };
 
+// Whether the command asks `server` about locks of one namespace.
+[[nodiscard]] bool names_locks_at_server(const TypedLine& line);
+// The exit code for a mistake in its options or settings.
+[[nodiscard]] int usage_code(const TypedLine& line);
+
 // Returns kExitOk if the command may run; else it has reported why not.
 [[nodiscard]] int check_common_options(const TypedLine& line, const Settings& settings,
                                        const Report& report);

@@ -102,6 +102,8 @@ void note_origins(const CLI::App& app, Settings& settings) {
   if (app.count("--server") != 0)
     settings.server_origin = is_typed("--server") ? Origin::kOption : Origin::kEnvironment;
   if (is_typed("--admin")) settings.admin_origin = Origin::kOption;
+  // The file's id picks an entry of the file's keys.
+  if (app.count("--key-file") != 0 && app.count("--client-id") == 0) settings.client_id.reset();
   settings.has_namespace = settings.namespace_id != 0 || app.count("--namespace") != 0;
   settings.has_timeout = is_typed("--timeout");
 }
@@ -123,6 +125,19 @@ TypedLine typed_line(const CLI::App& app) {
   return line;
 }
 
+// As in the libraries, the file's namespace does not apply to a server that the user names.
+int settle_namespace(const CLI::App& app, const SettingsFile& file, const std::string& path,
+                     Settings& settings) {
+  if (settings.server_origin != Origin::kOption || app.count("--namespace") != 0) return kExitOk;
+  const TypedLine line = typed_line(app);
+  if (!names_locks_at_server(line)) return kExitOk;
+  settings.namespace_id = 0;
+  settings.has_namespace = false;
+  const Status apart = check_own_server(settings.server, file, path);
+  if (apart.ok()) return kExitOk;
+  return Report(settings.json).fail(usage_code(line), "configuration", apart.error().message);
+}
+
 // `name` is empty unless --namespace has given one.
 int run_in_namespace(const CommandSyntax& line, Settings settings, const std::string& name) {
   const Report report(settings.json);
@@ -137,12 +152,10 @@ int run_in_namespace(const CommandSyntax& line, Settings settings, const std::st
 
 int main_with(int argc, char** argv) {
   Settings settings;
-  bool named = false;
-  std::string config = config_path(argc, argv, named);
-  const Status loaded = load_settings(config, named, settings);
-  if (!loaded.ok()) {
-    return Report(false).fail(kExitUsage, "configuration", loaded.error().message);
-  }
+  std::string config = config_path(argc, argv, settings.has_chosen_file);
+  const Result<SettingsFile> file = read_settings_file({config, settings.has_chosen_file});
+  if (!file.ok()) return Report(false).fail(kExitUsage, "configuration", file.error().message);
+  take_settings(file.value(), settings);
   CLI::App app("Distributed locks from a terminal or a script.", "driftlock");
   app.set_version_flag("--version", kVersionText);
   app.footer(kFooter);
@@ -185,7 +198,9 @@ int main_with(int argc, char** argv) {
   settings.command = std::move(arguments.command);
   note_origins(app, settings);
   settings.timeout_behind = arguments.timeout_behind;
-  const int code = check_common_options(typed_line(app), settings, Report(settings.json));
+  int code = settle_namespace(app, file.value(), config, settings);
+  if (code == kExitOk)
+    code = check_common_options(typed_line(app), settings, Report(settings.json));
   return after_output(code != kExitOk ? code : run_in_namespace(line, settings, namespace_name));
 }
 

@@ -3,24 +3,18 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "hw/client/settings_file.hpp"
-
 namespace driftlock::cli {
 
-Status load_settings(const std::string& path, bool required, Settings& settings) {
-  const Result<SettingsFile> file = read_settings_file({path, required});
-  if (!file.ok()) return file.error();
-  if (!file->server.empty()) settings.server = file->server;
-  if (!file->key_file.empty()) settings.key_file = file->key_file;
-  if (!file->admin.empty()) settings.admin = file->admin;
-  if (!file->server.empty()) settings.server_origin = Origin::kFile;
-  if (!file->admin.empty()) settings.admin_origin = Origin::kFile;
-  if (file->client_id != 0) settings.client_id = file->client_id;
-  settings.namespace_id = file->namespace_id;
-  settings.has_chosen_file = required;
-  settings.tell = file->tell;
-  settings.usual_description = file->description;
-  return done();
+void take_settings(const SettingsFile& file, Settings& settings) {
+  if (!file.server.empty()) settings.server = file.server;
+  if (!file.key_file.empty()) settings.key_file = file.key_file;
+  if (!file.admin.empty()) settings.admin = file.admin;
+  if (!file.server.empty()) settings.server_origin = Origin::kFile;
+  if (!file.admin.empty()) settings.admin_origin = Origin::kFile;
+  if (file.client_id != 0) settings.client_id = file.client_id;
+  settings.namespace_id = file.namespace_id;
+  settings.tell = file.tell;
+  settings.usual_description = file.description;
 }
 
 Result<Nanoseconds> parse_duration(const std::string& text) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "hw/client/settings_file.hpp"
 #include "src/base/result.hpp"
 #include "src/base/time.hpp"
 #include "src/wire/wire.hpp"
@@ -32,7 +33,7 @@ inline constexpr int kExitSignal = 128;
 enum class Origin : std::uint8_t { kDefault, kFile, kEnvironment, kOption };
 
 struct Settings {
-  std::string server = "127.0.0.1:4780";  // or several of a cluster, separated by commas
+  std::string server = kUsualServer;  // or several of a cluster, separated by commas
   std::string key_file = "/etc/driftlock/client.key";
   std::optional<std::uint64_t> client_id;
   std::uint16_t namespace_id = 0;
@@ -54,9 +55,8 @@ struct Settings {
   std::vector<std::string> command;  // the words that belong to a job or to a clock tool
 };
 
-// Settings that the file states replace the defaults. A file that is not there states nothing,
-// unless it was named by the user (`required`).
-[[nodiscard]] Status load_settings(const std::string& path, bool required, Settings& settings);
+// Settings that the file states replace the defaults.
+void take_settings(const SettingsFile& file, Settings& settings);
 
 // "2.5", "500ms", "10s", "5m", "1h"; "forever".
 [[nodiscard]] Result<Nanoseconds> parse_duration(const std::string& text);

@@ -51,11 +51,13 @@ Result<std::unique_ptr<Client>> Client::connect(ClientOptions options,
                                                 std::unique_ptr<client::Transport> transport,
                                                 std::unique_ptr<client::LocalClock> clock) {
   options.session.namespace_id = options.namespace_id;
+  options.session.has_grace = options.has_grace;
   if (const Status fits = check_resume_within(options.session.resume_within_ns); !fits.ok())
     return fits.error();
   std::unique_ptr<Client> client(
       new Client(std::move(options), std::move(transport), std::move(clock)));
   client->core_.open(client->clock_->read());
+  client->check_services(client->transport_->servers(), client->clock_->read());
   client->thread_ = std::thread([raw = client.get()] { raw->run(); });
   if (client->options_.is_lazy) return client;
   Status opened = client->wait_until_open();
@@ -77,7 +79,7 @@ Result<std::unique_ptr<Client>> Client::resume(ClientOptions options,
 
 Client::~Client() {
   if (is_ours()) {
-    close();
+    close_all();
     return;
   }
   // Its thread is the parent's: what stands for it here can neither be joined nor ended.
@@ -105,9 +107,12 @@ Status Client::wait_until_open() {
   };
   // The I/O thread wakes at least every kSleepMax and tells of it.
   changed_.wait(held, [&] {
-    return core_.is_open() || clock_->local_ns() >= deadline || stopping_ || is_interrupted();
+    return (core_.is_open() && core_.admission() == client::Admission::kOpen) ||
+           core_.admission() == client::Admission::kShut || clock_->local_ns() >= deadline ||
+           stopping_ || is_interrupted();
   });
   leave_will();
+  if (core_.admission() == client::Admission::kShut) return Error{why_shut()};
   if (core_.is_open()) return done();
   const std::string who = options_.node_name;
   if (const auto refusal = core_.open_refusal()) {
@@ -139,6 +144,8 @@ Status Client::wait_until_open() {
 
 Error Client::unanswered(const Completion& completion) const {
   if (completion.verdict == Verdict::kSessionLost) {
+    if (core_.admission() == client::Admission::kShut && client::is_acquire(completion.op))
+      return Error{why_shut()};
     return Error{"the session with " + options_.node_name +
                  " was lost; all its locks are to be taken as gone"};
   }

@@ -5,8 +5,8 @@
 // other threads as it excludes other machines. A Client outlives its Locks, and belongs to the
 // process that made it.
 //
-// Lock::still_held() is false as soon as the node might grant the lock to another client, even if
-// this program was paused at that time.
+// Lock::still_held() is false a grace before the node might grant the lock to another client, even
+// if this program was paused at that time.
 #pragma once
 
 #include <functional>
@@ -32,6 +32,7 @@
 #include "src/client/blocking/thread_holds.hpp"
 #include "src/client/blocking/work.hpp"
 #include "src/client/routing/cluster_core.hpp"
+#include "src/client/routing/service_check.hpp"
 #include "src/wire/client_description.hpp"
 
 namespace driftlock {
@@ -63,6 +64,7 @@ struct ClientOptions {
   // If false, close() does not wait for a distant node's answer, provided that the client holds
   // nothing. If that close is lost, the empty session ends with its lease.
   bool awaits_distant_close = true;
+  bool has_grace = true;  // replaces session.has_grace; false for a caller that times its own stop
 };
 
 struct LockOptions {
@@ -100,7 +102,7 @@ class Lock {
   [[nodiscard]] client::Standing standing() const;
   // Like standing(), but suspended work goes on if it can.
   [[nodiscard]] client::Standing try_resume() const;
-  // How long the lock is sure to be held without another renewal; 0 when it is lost.
+  // How long still_held() is sure to be true without another renewal.
   [[nodiscard]] Nanoseconds remaining_ns() const;
   // Starts the longest hold anew, without a request. False if the lock is lost.
   bool extend() const;
@@ -123,7 +125,7 @@ class Lock {
   // Client::close() waits for it. False if the work must not begin.
   [[nodiscard]] bool begin_work(const client::WorkTerms& terms);
   void tell_work_to_stop() const { work_->tell_to_stop(); }
-  // Like still_held(), but also true during the grace of work that was told to stop.
+  // Like still_held(), but also true during the grace, and while the client closes.
   [[nodiscard]] bool is_granted() const;
   [[nodiscard]] const std::shared_ptr<client::LockView>& view() const { return view_; }
   // Detaches this object. The lock stays held for as long as its session's lease lasts.
@@ -131,6 +133,8 @@ class Lock {
 
  private:
   friend class Client;
+  [[nodiscard]] client::Standing standing(Nanoseconds now_ns) const;
+
   Client* client_ = nullptr;
   std::shared_ptr<client::LockView> view_;
   std::shared_ptr<client::Work> work_;  // may be null
@@ -223,12 +227,19 @@ class Client {
       ClientOptions options, const client::SavedSession& saved,
       std::unique_ptr<client::Transport> transport, std::unique_ptr<client::LocalClock> clock);
   ~Client();
-  // Closes the session, which releases all its locks. Later calls return an error. Running work is
-  // told to stop, and is waited for first. If the work's own thread calls, this returns at once.
+  // Ends all waits, refuses further locks, and tells all work to stop. Each lock stays held until
+  // the program releases it, and the sessions close after the last. Does not block.
+  void begin_close();
+  // Like begin_close(), and waits: for running work, unless its own thread calls, and then for the
+  // sessions' end if no lock is left.
   void close();
-  [[nodiscard]] bool is_closing() const;
-  // For a runtime that has ended the threads of all work: close() does not wait for that work.
+  // Like close(), but then releases every lock that is left.
+  void close_all();
+  // Like begin_close(), but the sessions close at once, which releases all locks.
   void abandon_work();
+  [[nodiscard]] bool is_closing() const;
+  // What a program is told of a lock without Work. Takes no mutex.
+  [[nodiscard]] client::Standing standing_of(client::LockView& view, Nanoseconds now_ns);
   // Call it before the acquire for work with this grace. It lengthens the term if the grace needs
   // that, and then waits for the node's answer. If the node refuses, it returns the longest grace
   // that fits; see explain_long_grace().
@@ -382,6 +393,17 @@ class Client {
   void stop();
   client::GraceTerm::Fit await_term(Held& held, Nanoseconds grace_ns, const client::LockView* view);
   void serve_work(const client::LocalTime& now);
+  void end_told_locks(const client::LocalTime& now);
+
+  // client_services.cpp
+  void check_services(std::vector<Endpoint> servers, const client::LocalTime& now);
+  void follow_services(const client::LocalTime& now);
+  [[nodiscard]] std::size_t next_datagram(const client::LocalTime& now, std::span<std::uint8_t> out,
+                                          Endpoint& to);
+  [[nodiscard]] Nanoseconds wake_at() const {
+    return std::min(core_.wake_at(), services_ != nullptr ? services_->wake_at() : kNever);
+  }
+  [[nodiscard]] std::string why_shut() const;
 
   client::OperationId start(Held& held, const client::Operation& operation, Callback done);
   [[nodiscard]] Result<Completion> acquire(Held& held, client::Operation& operation, bool reentrant,
@@ -413,10 +435,13 @@ class Client {
   const std::unique_ptr<client::LocalClock> clock_;
   client::DatagramWatch* const watch_ = transport_->watch();
 
+  std::atomic<bool> has_told_ = false;  // some LockView::was_told() is news
+
   mutable client::BriefMutex mutex_;  // guards what follows
   client::Condition changed_;
   client::GraceTerm grace_term_;
   client::ClusterCore core_;
+  std::unique_ptr<client::ServiceCheck> services_;  // null while there is only one address
   client::Callers callers_{*transport_};
   IdQueue<Callback> callbacks_;
   std::vector<Completed> to_call_back_;
@@ -439,9 +464,10 @@ class Client {
   Nanoseconds sleeping_until_ns_ = kLongAgo;  // the I/O thread; kLongAgo = it is awake
   Nanoseconds receiving_until_ns_ = kNever;   // the receiving caller, which then runs the timers
   std::size_t unsent_ = 0;                    // operations begun or answered since pump()
-  std::size_t unwatched_ = 0;  // non-blocking operations begun since the last receive
-  bool receiving_ = false;     // a caller is the receiver
-  bool muted_ = false;         // the DatagramWatch is muted
+  std::size_t unwatched_ = 0;    // non-blocking operations begun since the last receive
+  bool receiving_ = false;       // a caller is the receiver
+  bool muted_ = false;           // the DatagramWatch is muted
+  bool leaves_at_once_ = false;  // see ClientOptions::awaits_distant_close
   bool stopping_ = false;
   std::mutex joining_;  // several threads may close
   std::thread thread_;

@@ -218,7 +218,7 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
   if (sends && options_.polls_within_budget && callers_.count() == 1 && caller.missing != 0)
     poll_within_budget(held, now);
   while (caller.missing != 0 && !stopping_ && now.local_ns < until_ns) {
-    receiving_until_ns_ = std::min({core_.wake_at(), now.local_ns + kSecond, until_ns});
+    receiving_until_ns_ = std::min({wake_at(), now.local_ns + kSecond, until_ns});
     caller.state = Caller::State::kReceiving;
     bool heard = false;
     const auto spins = [&] {

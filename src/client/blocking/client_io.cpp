@@ -36,7 +36,7 @@ void Client::pump(Held& held, client::LocalTime now) {
   std::size_t count = 0;
   for (Endpoint to;; now = clock_->read()) {
     unsent_ = 0;
-    std::size_t length = core_.next_datagram(now, bytes, to);
+    std::size_t length = next_datagram(now, bytes, to);
     if (length == 0) break;
     std::size_t last = length;
     while (last == kSegmentBytes && length / kSegmentBytes < pipeline().segments()) {
@@ -65,9 +65,12 @@ void Client::hand_out(Held& held) {
     // The program that cancelled holds nothing, whether the node has heard it yet or not.
     if (completion.reply.status == wire::Status::kCancelled)
       completion.verdict = client::Verdict::kAnswered;
+    if (completion.reply.status == wire::Status::kCancelled && client::is_acquire(completion.op) &&
+        core_.admission() == client::Admission::kShut)
+      completion.verdict = client::Verdict::kSessionLost;
     if (completion.verdict == client::Verdict::kUnreachable && options_.short_waits_time_out &&
-        (completion.op == wire::Op::kAcquire || completion.op == wire::Op::kAcquireGroup) &&
-        completion.took_ns < options_.patience_ns && core_.is_open()) {
+        client::is_acquire(completion.op) && completion.took_ns < options_.patience_ns &&
+        core_.is_open()) {
       completion.verdict = client::Verdict::kAnswered;
       completion.reply.status = wire::Status::kTimeout;
     }
@@ -112,7 +115,8 @@ bool Client::receive_by(Held& held, client::LocalTime& now, const Receive& recei
   transport_error_.clear();
   for (auto rest = buffer.first(received.value()); !rest.empty();) {
     const std::size_t length = first_length_in(rest);
-    core_.receive(from, rest.first(length), now);
+    if (services_ == nullptr || !services_->receive(from, rest.first(length), now.local_ns))
+      core_.receive(from, rest.first(length), now);
     burst_.received();
     rest = rest.subspan(length);
   }
@@ -162,7 +166,7 @@ void Client::leave_will() {
 
 void Client::cover_timers() {
   if (sleeping_until_ns_ == kLongAgo) return;
-  const bool too_late = core_.wake_at() < std::min(sleeping_until_ns_, receiving_until_ns_) ||
+  const bool too_late = wake_at() < std::min(sleeping_until_ns_, receiving_until_ns_) ||
                         core_.search_at() < sleeping_until_ns_;
   if (too_late) wake_thread();
 }

@@ -45,7 +45,9 @@ void Client::run() {
     const bool is_drained = drain(held, now);
     if (now.local_ns >= core_.search_at()) {
       transport_->resolve_again();
-      core_.search(transport_->servers(), now);
+      const std::vector<Endpoint> servers = transport_->servers();
+      core_.search(servers, now);
+      check_services(servers, now);
     }
     if (options_.agent != nullptr) options_.agent->check();
     serve_work(now);
@@ -87,7 +89,7 @@ void Client::sleep(Held& held) {
     used_at_ns_ = now.local_ns;
   const bool busy = now.local_ns - heard_at_ns_ < kBusyNs && now.local_ns - used_at_ns_ < kUnusedNs;
   const Nanoseconds longest = busy ? options_.session.retry_min_ns / 2 : kSleepMax;
-  Nanoseconds due_ns = std::min(core_.wake_at(), now.local_ns + longest);
+  Nanoseconds due_ns = std::min(wake_at(), now.local_ns + longest);
   // The caller of a loop runs the timers, and wakes this thread if it leaves one behind.
   if (receiving_ && busy && loop_.is_running()) due_ns = now.local_ns + unwatched_max_ns();
   sleeping_until_ns_ = std::min({due_ns, core_.search_at(), work_.wake_at()});

@@ -76,14 +76,27 @@ void Client::end_work(const std::shared_ptr<client::Work>& work) {
   if (work_.is_closing()) wake_thread();
 }
 
-void Client::abandon_work() {
-  if (!is_ours()) return;
-  const Held held(mutex_);
-  work_.forget_all();
-  wake_thread();
+client::Standing Client::standing_of(client::LockView& view, Nanoseconds now_ns) {
+  using enum client::Standing;
+  if (work_.is_closing() || view.was_told()) return kLost;
+  const client::Standing standing = view.standing(now_ns);
+  if (standing != kHeld || now_ns < view.steps_until_ns()) return standing;
+  if (view.may_resume()) return kSuspended;
+  view.mark_told();
+  has_told_ = true;
+  return kLost;
+}
+
+// A program need not release a lock that it knows to be lost, although the lease may recover.
+void Client::end_told_locks(const client::LocalTime& now) {
+  core_.visit_holds([&](const client::LockName& name, std::uint64_t token, const auto& view) {
+    if (view->was_told())
+      core_.limits().shorten(view, name, token, client::kUsualGraceNs, now.local_ns);
+  });
 }
 
 void Client::serve_work(const client::LocalTime& now) {
+  if (has_told_.exchange(false)) end_told_locks(now);
   if (work_.take_renewal(now.local_ns)) core_.renew_now(now);
   if (work_.take_close(now.local_ns)) core_.close(now);
 }
@@ -94,25 +107,62 @@ bool Client::is_closing() const {
   return stopping_ || work_.is_closing();
 }
 
+void Client::begin_close() {
+  if (!is_ours()) return;
+  Held held(mutex_);
+  if (stopping_ || work_.is_closing()) return;
+  constexpr Nanoseconds kDistantNs = 20 * kMillisecond;
+  const client::LocalTime now = clock_->read();
+  leaves_at_once_ = !options_.awaits_distant_close &&
+                    core_.primary().round_trip_ns() >= kDistantNs && core_.is_at_rest(now);
+  std::vector<std::shared_ptr<client::LockView>> locks;
+  core_.visit_holds([&](const auto&, std::uint64_t, const auto& view) { locks.push_back(view); });
+  work_.begin_close(std::move(locks), options_.patience_ns, now.local_ns);
+  serve_work(now);
+  if (!work_.has_closed()) core_.set_admission(client::Admission::kShut, now);
+  ++unsent_;
+  pass_on(held);
+  wake_thread();
+}
+
 void Client::close() {
   if (!is_ours()) return;
+  begin_close();
   if (Held held(mutex_); !stopping_) {
-    constexpr Nanoseconds kDistantNs = 20 * kMillisecond;
-    const bool leaves_at_once = !options_.awaits_distant_close &&
-                                core_.primary().round_trip_ns() >= kDistantNs &&
-                                core_.is_at_rest(clock_->read());
-    work_.begin_close(options_.patience_ns, local_ns());
-    serve_work(clock_->read());
-    ++unsent_;
-    pass_on(held);
-    wake_thread();
     if (work_.runs_on(std::this_thread::get_id())) return;
-    changed_.wait(held, [&] {
-      const bool is_over = core_.is_closed() || (leaves_at_once && unsent_ == 0);
-      return stopping_ || (work_.has_closed() && is_over);
+    changed_.wait(held, [this] { return stopping_ || !work_.is_awaited(); });
+    if (!stopping_) {
+      serve_work(clock_->read());
+      if (!work_.has_closed()) return;  // the client's thread closes after the last release
+      ++unsent_;
+      pass_on(held);
+      wake_thread();
+    }
+    changed_.wait(held, [this] {
+      return stopping_ || core_.is_closed() || (leaves_at_once_ && unsent_ == 0);
     });
   }
   stop();
+}
+
+void Client::abandon_work() {
+  if (!is_ours()) return;
+  begin_close();
+  const Held held(mutex_);
+  work_.forget_all();
+  wake_thread();
+}
+
+void Client::close_all() {
+  if (!is_ours()) return;
+  begin_close();
+  {
+    const Held held(mutex_);
+    work_.forget_locks();
+  }
+  close();
+  abandon_work();
+  close();
 }
 
 }  // namespace driftlock

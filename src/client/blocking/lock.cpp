@@ -30,19 +30,20 @@ const std::string& Lock::key() const {
 }
 
 client::HolderState Lock::state() const {
-  // A forked child would not hear of its parent's release.
-  if (client_ == nullptr || !client_->is_ours()) return client::HolderState::kLost;
-  if (yields_ && should_step_down()) return client::HolderState::kLost;
-  if (work_ != nullptr && work_->left_ns(client_->local_ns()) == 0)
-    return client::HolderState::kLost;
-  return view_->state(client_->clock_->local_ns());
+  if (client_ == nullptr) return client::HolderState::kLost;
+  const Nanoseconds now_ns = client_->local_ns();
+  return standing(now_ns) == client::Standing::kHeld ? view_->state(now_ns)
+                                                     : client::HolderState::kLost;
 }
 
 client::Standing Lock::standing() const {
-  if (client_ == nullptr || !client_->is_ours() || (yields_ && should_step_down()))
-    return client::Standing::kLost;
-  const Nanoseconds now_ns = client_->local_ns();
-  return work_ != nullptr ? work_->standing(now_ns) : view_->standing(now_ns);
+  return client_ == nullptr ? client::Standing::kLost : standing(client_->local_ns());
+}
+
+client::Standing Lock::standing(Nanoseconds now_ns) const {
+  // A forked child would not hear of its parent's release.
+  if (!client_->is_ours() || (yields_ && should_step_down())) return client::Standing::kLost;
+  return work_ != nullptr ? work_->standing(now_ns) : client_->standing_of(*view_, now_ns);
 }
 
 client::Standing Lock::try_resume() const {
@@ -52,11 +53,10 @@ client::Standing Lock::try_resume() const {
 }
 
 Nanoseconds Lock::remaining_ns() const {
-  if (client_ == nullptr || !client_->is_ours() || (yields_ && should_step_down())) return 0;
-  const Nanoseconds now = client_->clock_->local_ns();
-  if (work_ != nullptr) return work_->left_ns(now);
-  if (view_->state(now) == client::HolderState::kLost) return 0;
-  return std::max<Nanoseconds>(view_->safe_until_ns() - now, 0);
+  if (client_ == nullptr) return 0;
+  const Nanoseconds now_ns = client_->local_ns();
+  if (standing(now_ns) != client::Standing::kHeld) return 0;
+  return work_ != nullptr ? work_->left_ns(now_ns) : view_->steps_left_ns(now_ns);
 }
 
 bool Lock::extend() const {
@@ -71,7 +71,7 @@ bool Lock::begin_work(const client::WorkTerms& terms) {
 
 bool Lock::is_granted() const {
   return still_held() ||
-         (work_ != nullptr && client_ != nullptr && client_->is_ours() &&
+         (client_ != nullptr && client_->is_ours() &&
           view_->standing(client_->local_ns()) == client::Standing::kHeld && !view_->is_overlong());
 }
 

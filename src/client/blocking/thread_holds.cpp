@@ -18,6 +18,7 @@ std::optional<Completion> ThreadHolds::take_again(ThreadNumber thread, const Loc
   if (token == tokens_.end()) return std::nullopt;
   Hold& hold = holds_.at(token->second);
   const Standing standing = hold.lock->standing(clock.local_ns());
+  if (hold.lock->was_told()) return std::nullopt;  // it is released soon, and then granted anew
   if (standing == Standing::kLost) {
     forget(token->second);
     return std::nullopt;

@@ -1,5 +1,7 @@
 #include "src/client/blocking/work.hpp"
 
+#include <unordered_set>
+
 #include "src/client/session/session_lease.hpp"
 
 namespace driftlock::client {
@@ -22,7 +24,8 @@ Nanoseconds Work::left_ns(Nanoseconds now_ns) {
   const Nanoseconds hold_end_ns =
       limit_ns == kNever ? kNever : saturating_add(limit_ns, -terms_.grace_ns);
   const Nanoseconds end_ns =
-      std::min(hold_end_ns, saturating_add(view_->granted_until_ns(), -terms_.grace_ns));
+      std::min({hold_end_ns, saturating_add(view_->granted_until_ns(), -terms_.grace_ns),
+                terms_.grace_ns == 0 ? view_->steps_until_ns() : kNever});
   if (now_ns >= hold_end_ns) view_->mark_overlong();
   if (now_ns >= end_ns || view_->state(now_ns) == HolderState::kLost) is_suspended_ = true;
   if (now_ns >= hold_end_ns || (is_suspended_ && !view_->may_resume()) ||
@@ -46,13 +49,18 @@ bool RunningWork::runs_on(std::thread::id thread) const {
       all_, [thread](const auto& each) { return each.second->terms().thread == thread; });
 }
 
-void RunningWork::begin_close(Nanoseconds patience_ns, Nanoseconds now_ns) {
-  if (std::exchange(is_closing_, true)) return;
+void RunningWork::begin_close(std::vector<std::shared_ptr<LockView>> locks, Nanoseconds patience_ns,
+                              Nanoseconds now_ns) {
+  is_closing_.store(true, std::memory_order_release);
+  std::unordered_set<const LockView*> with_work;
   for (const auto& each : all_) {
     each.second->tell_to_stop();
     patience_ns = std::max(patience_ns, each.second->terms().grace_ns);
+    with_work.insert(&each.second->view());
   }
-  close_by_ns_ = saturating_add(now_ns, patience_ns);
+  std::erase_if(locks, [&](const auto& view) { return with_work.contains(view.get()); });
+  locks_ = std::move(locks);
+  awaited_until_ns_ = saturating_add(now_ns, std::min(patience_ns, kNever / 2));
 }
 
 bool RunningWork::take_renewal(Nanoseconds now_ns) {
@@ -62,10 +70,11 @@ bool RunningWork::take_renewal(Nanoseconds now_ns) {
 }
 
 bool RunningWork::take_close(Nanoseconds now_ns) {
-  if (now_ns < close_at()) return false;
-  has_closed_ = true;
-  forget_all();
-  return true;
+  if (!is_closing() || has_closed_) return false;
+  if (now_ns >= awaited_until_ns_) awaited_until_ns_ = kNever;
+  while (!locks_.empty() && locks_.back()->standing(now_ns) == Standing::kLost) locks_.pop_back();
+  has_closed_ = all_.empty() && locks_.empty();
+  return has_closed_;
 }
 
 Nanoseconds RunningWork::renew_at() const {
@@ -73,8 +82,8 @@ Nanoseconds RunningWork::renew_at() const {
 }
 
 Nanoseconds RunningWork::close_at() const {
-  if (!is_closing_ || has_closed_) return kNever;
-  return all_.empty() ? 0 : close_by_ns_;
+  if (!is_closing() || has_closed_) return kNever;
+  return all_.empty() && locks_.empty() ? 0 : awaited_until_ns_;
 }
 
 }  // namespace driftlock::client

@@ -1,8 +1,8 @@
 // Work: what a program does under one lock, such as leading. This is the rule of docs/clients.md,
 // "Work under a lock", for the library and all its bindings.
 //
-// Invariant: work is told to stop once, and at least its grace before the lease ends. The client
-// releases the lock only after the work has ended or has had its whole grace.
+// Invariant: work is told to stop once, and at least its grace before the lease ends. A client that
+// closes releases no lock before its work has ended, unless the program abandons that work.
 #pragma once
 
 #include <algorithm>
@@ -11,6 +11,7 @@
 #include <set>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "src/client/lease_view.hpp"
 
@@ -27,7 +28,7 @@ inline constexpr Nanoseconds kLastAnswerNs = 750 * kMillisecond;
 }
 
 struct WorkTerms {
-  Nanoseconds grace_ns = 0;
+  Nanoseconds grace_ns = 0;  // 0: that of every lock; see SessionLease::grace_ns()
   bool steps_down = false;   // a node's request to step down tells the work to stop
   std::thread::id thread{};  // the thread that does the work, if that is known
 };
@@ -66,10 +67,19 @@ class RunningWork {
   void remove(const std::shared_ptr<Work>& work) { all_.erase({work->renewal_gap_ns(), work}); }
   [[nodiscard]] bool runs_on(std::thread::id thread) const;
 
-  // Tells all work to stop. It has its grace or `patience_ns` for that, whichever is longer.
-  void begin_close(Nanoseconds patience_ns, Nanoseconds now_ns);
-  void forget_all() { all_.clear(); }
-  [[nodiscard]] bool is_closing() const { return is_closing_; }
+  // Tells all work to stop. The sessions close once that work has ended, and the program has
+  // released `locks`. A caller waits for the work's grace or `patience_ns`, whichever is longer.
+  void begin_close(std::vector<std::shared_ptr<LockView>> locks, Nanoseconds patience_ns,
+                   Nanoseconds now_ns);
+  // The close does not wait for locks without work, or for anything.
+  void forget_locks() { locks_.clear(); }
+  void forget_all() {
+    all_.clear();
+    forget_locks();
+  }
+  // Any thread, without the mutex.
+  [[nodiscard]] bool is_closing() const { return is_closing_.load(std::memory_order_acquire); }
+  [[nodiscard]] bool is_awaited() const { return !all_.empty() && awaited_until_ns_ != kNever; }
 
   // Each is true once when its step is due.
   [[nodiscard]] bool take_renewal(Nanoseconds now_ns);
@@ -82,9 +92,10 @@ class RunningWork {
   [[nodiscard]] Nanoseconds close_at() const;
 
   std::set<std::pair<Nanoseconds, std::shared_ptr<Work>>> all_;  // by renewal gap
+  std::vector<std::shared_ptr<LockView>> locks_;                 // held at the close, without work
   Nanoseconds renewed_at_ns_ = 0;
-  Nanoseconds close_by_ns_ = kNever;
-  bool is_closing_ = false;
+  Nanoseconds awaited_until_ns_ = kNever;  // kNever before the close, and after that time
+  std::atomic<bool> is_closing_ = false;
   bool has_closed_ = false;
 };
 

@@ -51,6 +51,11 @@ class ClusterCore {
   // Whether a push about an early grant may come. Another client may be waiting for our response.
   [[nodiscard]] bool expects_early_pushes() const;
   void cancel(OperationId id, const LocalTime& now) { operations_.cancel(id, now); }
+  // kShut also cancels every wait. Locks that are held stay.
+  void set_admission(Admission admission, const LocalTime& now) {
+    operations_.set_admission(admission, now);
+  }
+  [[nodiscard]] Admission admission() const { return operations_.admission(); }
   // Queues a completion that needs no request.
   OperationId answer(Completion completion) { return operations_.answer(std::move(completion)); }
 
@@ -92,6 +97,17 @@ class ClusterCore {
     return router_.fetch().lacks_map();
   }  // a node uses a newer map
   [[nodiscard]] std::size_t locks_held() const;
+  // Calls visit(name, token, view) for each hold that the program has not begun to release.
+  template <typename Visit>
+  void visit_holds(const Visit& visit) const {
+    for (const auto& link : router_.links()) {
+      for (const auto& [token, hold] : link->core().held()) {
+        if (hold.releasing < hold.depth) visit(name_in(hold.record), token, hold.view);
+      }
+    }
+    for (const MovingLock& hold : reclaims_.homeless().all())
+      visit(name_in(hold.record), hold.token, hold.view);
+  }
   // Why a node has refused its last open, if any node has.
   [[nodiscard]] std::optional<wire::Status> open_refusal() const {
     for (const auto& link : router_.links()) {

@@ -32,6 +32,13 @@ void HoldLimits::add(const std::shared_ptr<LockView>& view, const LockName& name
   due_ns_ = std::min(due_ns_, holds_.size() > sweep_at_ ? now_ns : view->limit().at_ns());
 }
 
+void HoldLimits::shorten(const std::shared_ptr<LockView>& view, const LockName& name,
+                         std::uint64_t token, Nanoseconds left_ns, Nanoseconds now_ns) {
+  if (view->limit().at_ns() == kNever) holds_.push_back({view, name, token});
+  view->end_by(now_ns + left_ns);
+  due_ns_ = std::min(due_ns_, now_ns + left_ns);
+}
+
 bool HoldLimits::is_ending(std::uint64_t token) const {
   return std::ranges::any_of(holds_, [token](const LimitedHold& hold) {
     return hold.is_over && (hold.token == token || (token != 0 && hold.reentered_as == token));

@@ -27,6 +27,9 @@ class HoldLimits {
   // Starts a longest hold of `max_ns`, unless the hold has one.
   void add(const std::shared_ptr<LockView>& view, const LockName& name, std::uint64_t token,
            Nanoseconds max_ns, Nanoseconds now_ns);
+  // Ends a hold after `left_ns`, unless its longest hold ends earlier.
+  void shorten(const std::shared_ptr<LockView>& view, const LockName& name, std::uint64_t token,
+               Nanoseconds left_ns, Nanoseconds now_ns);
   [[nodiscard]] Nanoseconds due_ns() const { return due_ns_; }
   [[nodiscard]] bool has_ending() const { return ending_ != 0; }
   // If true, only expire() may release the hold.

@@ -14,6 +14,7 @@ class HomelessLocks {
   [[nodiscard]] bool empty() const { return locks_.empty(); }
   [[nodiscard]] std::size_t size() const { return locks_.size(); }
   [[nodiscard]] bool contains(std::uint64_t token) { return find(token) != locks_.end(); }
+  [[nodiscard]] const std::vector<MovingLock>& all() const { return locks_; }
   [[nodiscard]] Nanoseconds due_ns() const { return due_ns_; }
 
   void add(MovingLock lock, Nanoseconds retry_at_ns) {

@@ -1,4 +1,5 @@
 client_routing_lib = static_library('driftlock_client_routing',
+  'admission.cpp',
   'cluster_core.cpp',
   'hold_limits.cpp',
   'map_fetch.cpp',
@@ -6,4 +7,5 @@ client_routing_lib = static_library('driftlock_client_routing',
   'owner_map.cpp',
   'reclaims.cpp',
   'router.cpp',
+  'service_check.cpp',
   dependencies: wire_dep)

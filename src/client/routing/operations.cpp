@@ -20,7 +20,7 @@ const LockName& first_lock_of(const Operation& operation) {
 }
 
 bool changes_nothing_held(wire::Op op) {
-  return op == wire::Op::kAcquire || op == wire::Op::kAcquireGroup || !wire::uses_slot(op);
+  return is_acquire(op) || !wire::uses_slot(op);
 }
 
 // Refusals that the session's own former hold can cause.
@@ -113,7 +113,8 @@ std::optional<OperationId> Operations::defer(const Operation& operation, Nanosec
 
 std::optional<Completion> Operations::take_advance(const Operation& operation,
                                                    const LocalTime& now) {
-  if (router_.links().empty() || router_.is_closing() || routed_.has_deferred())
+  if (router_.links().empty() || router_.is_closing() || routed_.has_deferred() ||
+      admission_ != Admission::kOpen)
     return std::nullopt;
   const Endpoint owner = router_.map().owner_of(operation.name);
   const auto link = std::ranges::find_if(router_.links(), [&](const auto& each) {
@@ -177,6 +178,8 @@ Link* Operations::owner_of(const Operation& operation, const LocalTime& now) {
 void Operations::dispatch(Route routed, const LocalTime& now, Sending sending) {
   routed->retry_at_ns = kNever;
   if (routed->is_cancelled) return finish_cancelled(routed, now);
+  if (admission_ != Admission::kOpen && is_acquire(routed->operation().op)) [[unlikely]]
+    return hold_back(routed, now);
   if (options_.may_resume()) reclaims_.collect_suspended(now);
   if (routed->operation().op == wire::Op::kRelease && release_homeless(routed)) return;
   const bool homeless_lock = routed->operation().op == wire::Op::kConvert &&

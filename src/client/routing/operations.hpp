@@ -15,6 +15,9 @@
 
 namespace driftlock::client {
 
+// What becomes of acquires: they go out, wait in the client, or end as kSessionLost.
+enum class Admission : std::uint8_t { kOpen, kPaused, kShut };
+
 class Operations {
  public:
   Operations(const SessionOptions& options, Router& router, Reclaims& reclaims, BlockCache& memory)
@@ -35,6 +38,8 @@ class Operations {
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
   void cancel(OperationId id, const LocalTime& now);
+  void set_admission(Admission admission, const LocalTime& now);
+  [[nodiscard]] Admission admission() const { return admission_; }
   OperationId answer(Completion completion) {
     completion.id = ++last_id_;
     completions_.push_back(std::move(completion));
@@ -61,6 +66,7 @@ class Operations {
   void dispatch_deferred(const LocalTime& now);
   [[nodiscard]] Link* owner_of(const Operation& operation, const LocalTime& now);
   void dispatch(Route routed, const LocalTime& now, Sending sending = Sending::kLater);
+  void hold_back(Route routed, const LocalTime& now);
   [[nodiscard]] bool release_homeless(Route routed);
   [[nodiscard]] bool try_again(Route routed, const Completion& completion, const LocalTime& now);
   [[nodiscard]] bool await_store(Route routed, const Completion& completion, const LocalTime& now);
@@ -78,6 +84,7 @@ class Operations {
   Reclaims& reclaims_;
   Routes routed_;
   OperationId last_id_ = 0;
+  Admission admission_ = Admission::kOpen;
   CachedList<Completion> completions_;
   HoldLimits limits_;
 };

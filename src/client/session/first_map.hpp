@@ -36,6 +36,7 @@ struct FirstMap {
   map->pass = {.proof = opened.pass,
                .time_ns = header.time_ns,
                .until_ns = local_ns + kPassLastsNs,
+               .service = wire::as<wire::CookieReply>(opened).service,
                .is_from_session = false};
   return map;
 }

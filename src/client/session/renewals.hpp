@@ -22,14 +22,15 @@ class Renewals {
     answered(true, now.local_ns);
   }
   [[nodiscard]] bool is_under_way() const { return is_under_way_; }
-  [[nodiscard]] Nanoseconds wake_at() const {
+  [[nodiscard]] Nanoseconds wake_at(bool holds_locks) const {
     if (is_under_way_) return kNever;
+    const Nanoseconds at_ns = holds_locks ? std::min(due_ns_, due_for_grace_ns()) : due_ns_;
     // Parked waits send nothing. Renewals notice a restart for them, and keep a NAT open for
     // pushes.
-    return outbox_.has_parked() ? std::min(due_ns_, last_sent_ns_ + kSecond) : due_ns_;
+    return outbox_.has_parked() ? std::min(at_ns, last_sent_ns_ + kSecond) : at_ns;
   }
-  void turn(const LocalTime& now) {
-    if (now.local_ns < wake_at()) return;
+  void turn(const LocalTime& now, bool holds_locks) {
+    if (now.local_ns < wake_at(holds_locks)) return;
     is_under_way_ = true;
     outbox_.add_own(wire::Op::kRenew, now);
   }
@@ -48,6 +49,8 @@ class Renewals {
     if (is_renewed) renewed_ns_ = sent_ns;
     if (!std::exchange(has_new_loss_, false))
       due_ns_ += nonces_.jittered(lease_.renewal_gap(sent_ns, is_renewed ? 3 : 10), kSpread);
+    const Nanoseconds term_ns = lease_.plain_term_ns();
+    rested_ns_ = sent_ns + std::max(term_ns / 20, least_renewal_gap(term_ns));
   }
   // When the last successful renewal was first sent.
   [[nodiscard]] Nanoseconds renewed_ns() const { return renewed_ns_; }
@@ -73,6 +76,11 @@ class Renewals {
   [[nodiscard]] std::uint8_t slots_wanted() const { return slots_wanted_; }
 
  private:
+  // A holder outlasts an outage of two thirds of the term, and then still has its grace. A grant
+  // extends the lease too, so a short hold causes no renewal.
+  [[nodiscard]] Nanoseconds due_for_grace_ns() const {
+    return std::max(rested_ns_, lease_.early_renewal_ns());
+  }
   [[nodiscard]] Flight* in_flight() {
     Flight* first = flights_.in_slot(0);
     return first != nullptr && first->record.op == wire::Op::kRenew ? first : nullptr;
@@ -84,6 +92,7 @@ class Renewals {
   NonceSource& nonces_;
   Nanoseconds due_ns_ = kNever;
   Nanoseconds last_sent_ns_ = 0;
+  Nanoseconds rested_ns_ = 0;  // no early renewal is due before then
   Nanoseconds renewed_ns_ = kLongAgo;
   std::uint64_t heard_loss_ = 0;
   std::uint8_t slots_on_offer_ = 0;  // 0 once they are wanted

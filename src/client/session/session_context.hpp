@@ -59,7 +59,7 @@ struct SessionContext {
       : options(std::move(wanted)),
         nonces(seed),
         outcomes(shared_memory != nullptr ? *shared_memory : memory),
-        lease(options.drift_bound, options.resume_within_ns) {
+        lease(options.drift_bound, options.resume_within_ns, options.has_grace) {
     lease.set_added_term(options.term_ns, options.added_term_ns);
   }
 

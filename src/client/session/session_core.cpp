@@ -37,7 +37,8 @@ std::optional<Pass> SessionCore::pass(const LocalTime& now) const {
   return Pass{.proof = pass_proof_,
               .time_ns = node_clock().at(now.local_ns).middle(),
               .features = session_.features,
-              .until_ns = saturating_add(now.local_ns, session_.lease.term_ns())};
+              .until_ns = saturating_add(now.local_ns, session_.lease.term_ns()),
+              .service = service_};
 }
 
 std::optional<Will> SessionCore::will() const {
@@ -153,7 +154,7 @@ void SessionCore::observe(const LocalTime& now) {
   }
   if (cancels_.time_out(now) == kEnds) lose(now);
   if (!session_.is_open()) return;
-  session_.renewals.turn(now);
+  session_.renewals.turn(now, locks_held() != 0);
   locking_.early().plan_keeps(now);
 }
 
@@ -186,7 +187,7 @@ Nanoseconds SessionCore::wake_at() const {
   at = std::min(at, session_.outbox.due_ns());
   if (!session_.is_open()) return at;
   at = std::min(at, locking_.early().wake_at());
-  at = std::min(at, session_.renewals.wake_at());
+  at = std::min(at, session_.renewals.wake_at(locks_held() != 0));
   if (unproven_) return at;
   at = std::min(at, session_.lease.view()->safe_until_ns());
   return announced_ == HolderState::kSafe ? std::min(at, session_.lease.view()->jeopardy_from_ns())
@@ -302,8 +303,11 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
     if (auto map = read_first_map(datagram, now.local_ns)) first_map_ = std::move(map);
     return;
   }
+  // A node that has lost its state may have the same epoch again.
+  const bool is_same_node =
+      header.epoch == session_.epoch && (service_ == 0 || service_ == opening_.service());
   // The node has not restarted, so only unsigned errors say that the old session is over.
-  if (holds_by_lease() && header.epoch == session_.epoch) return opening_.postpone(now);
+  if (holds_by_lease() && is_same_node) return opening_.postpone(now);
   // The node answers, and not to the old session. If it has restarted, tickets prove what it does
   // not remember.
   // Only a later incarnation of the node takes tickets, and only while the lease of before has not
@@ -320,7 +324,8 @@ void SessionCore::receive_open(std::span<const std::uint8_t> datagram, const wir
   }
   session_.phase = Phase::kOpening;
   session_.sent.forget_all();  // late errors about the old session say nothing of the new one
-  if (session_.epoch != header.epoch) session_.lease.forget_clock();
+  if (!is_same_node) session_.lease.forget_clock();
+  service_ = opening_.service();
   const std::uint64_t former_life = std::exchange(opened_life_, session_.options.life);
   if (header.epoch > session_.epoch && (reply.features & wire::kAwaitsReclaims) != 0)
     awaited_life_ = former_life;

@@ -230,6 +230,7 @@ class SessionCore {
   std::unique_ptr<FirstMap> first_map_;
   std::uint64_t opened_life_ = 0;  // of the last session, unless a copy of this process has that
   std::uint64_t awaited_life_ = 0;
+  std::uint64_t service_ = 0;  // of the last session; see wire::CookieReply
   Nanoseconds hold_max_ns_ = 0;
   std::uint32_t hints_ = 0;  // "no such session", since the last authentic answer
   HolderState announced_ = HolderState::kLost;

@@ -47,6 +47,10 @@ void SessionLease::extend_view(const LocalTime& now, bool afresh) {
   } else {
     until = std::max(until, view_->safe_until_ns());
   }
+  if (const Nanoseconds grace = grace_ns(); grace != 0) {
+    view_->set_grace(grace);
+    early_renewal_ns_ = saturating_add(until, plain_term_ns() / 3 - term_ns_ - grace);
+  }
   const Nanoseconds jeopardy_ns = term_ns_ - plain_term_ns() + plain_term_ns() / 3;
   view_->extend(until, until == kLongAgo ? kLongAgo : until - jeopardy_ns);
 }

@@ -18,6 +18,8 @@ struct Moment {  // the time at which a request was sent
   Nanoseconds tai_ns = 0;
 };
 
+inline constexpr Nanoseconds kUsualGraceNs = kSecond;
+
 // The least time between two renewals.
 [[nodiscard]] constexpr Nanoseconds least_renewal_gap(Nanoseconds term_ns) {
   return std::clamp(term_ns / 5, kMillisecond, 20 * kMillisecond);
@@ -25,8 +27,10 @@ struct Moment {  // the time at which a request was sent
 
 class SessionLease {
  public:
-  explicit SessionLease(double drift_bound, Nanoseconds resume_within_ns = 0)
+  explicit SessionLease(double drift_bound, Nanoseconds resume_within_ns = 0,
+                        bool has_grace = false)
       : drift_bound_(drift_bound),
+        has_grace_(has_grace),
         node_clock_(drift_bound),
         view_(std::make_shared<LeaseView>(static_cast<Nanoseconds>(
             static_cast<double>(resume_within_ns) / (1.0 + drift_bound)))) {}
@@ -49,6 +53,16 @@ class SessionLease {
     added_term_ns_ = added_ns;
   }
   [[nodiscard]] Nanoseconds plain_term_ns() const { return std::min(term_ns_, plain_term_ns_); }
+  // How long before the lease's end a program is told that its locks are lost. Renewals come
+  // earlier by as much, so a short term leaves a shorter grace.
+  [[nodiscard]] Nanoseconds grace_ns() const {
+    if (!has_grace_) return 0;
+    const Nanoseconds term_ns = plain_term_ns();
+    return std::clamp(std::min(term_ns / 5, term_ns / 3 - least_renewal_gap(term_ns)),
+                      Nanoseconds{0}, kUsualGraceNs);
+  }
+  // The local time from which a holder needs a renewal to keep its grace; kNever without a grace.
+  [[nodiscard]] Nanoseconds early_renewal_ns() const { return early_renewal_ns_; }
   void renew_view() { view_ = std::make_shared<LeaseView>(view_->resume_ns()); }
   void forget_held_back() { held_back_ns_ = kLongAgo; }
 
@@ -116,10 +130,12 @@ class SessionLease {
   }
 
   double drift_bound_;
+  bool has_grace_;
   NodeClock node_clock_;
   std::shared_ptr<LeaseView> view_;
   Nanoseconds end_ns_ = 0;
   Nanoseconds term_ns_ = 0;
+  Nanoseconds early_renewal_ns_ = kNever;
   Nanoseconds plain_term_ns_ = kNever;
   Nanoseconds added_term_ns_ = 0;
   Nanoseconds stepped_ns_ = kLongAgo;  // local: when this session last saw a step

@@ -65,6 +65,7 @@ std::optional<Channel> Opening::receive(const wire::OpenReply& reply, const wire
   if (pass_) session_.heard_local_ns = now.local_ns;
   if (reply.status == wire::Status::kCookie) {
     handshake_.take_cookie(reply.cookie);
+    service_ = wire::as<wire::CookieReply>(reply).service;
     opens_for_cookie_ = sent_ns == first_sent_ns_ ? 1 : opens_since_cookie_;
     opens_since_cookie_ = 0;
     wants_map_ = false;

@@ -24,7 +24,10 @@ class Opening {
 
   // Does nothing if an opening is under way.
   void start(const LocalTime& now);
-  void use_pass(const Pass& pass) { pass_ = pass; }
+  void use_pass(const Pass& pass) {
+    pass_ = pass;
+    service_ = pass.service;
+  }
   void ask_for_map() { wants_map_ = true; }
   void stop() { is_active_ = false; }
   // Abandons the session that the node has opened, and tries again after a pause.
@@ -61,6 +64,8 @@ class Opening {
     return is_active_ ? opens_for_cookie_ : 0;
   }
   [[nodiscard]] Nanoseconds wake_at() const { return is_active_ ? next_send_ns_ : kNever; }
+  // That of the last cookie or pass; see wire::CookieReply.
+  [[nodiscard]] std::uint64_t service() const { return service_; }
   [[nodiscard]] std::optional<wire::Status> refusal() const { return refusal_; }
 
  private:
@@ -82,6 +87,7 @@ class Opening {
   Handshake handshake_;
   std::optional<Pass> pass_;
   std::optional<wire::Status> refusal_;
+  std::uint64_t service_ = 0;
   Nanoseconds next_send_ns_ = 0;
   Nanoseconds first_sent_ns_ = kLongAgo;  // of the opens since the last cookie
   std::uint32_t opens_since_cookie_ = 0;

@@ -46,6 +46,8 @@ struct SessionOptions {
   Nanoseconds resume_within_ns = 0;
   // Random bits from outside the process's memory, by which two copies of the process differ.
   std::function<std::uint64_t()> fresh_random;
+  // Whether a program that checks its locks is told a grace early; see SessionLease::grace_ns().
+  bool has_grace = false;
   // The slot of the lock that the program will ask for first. In a cluster, the client then opens a
   // session at that slot's owner together with its first session.
   std::optional<std::uint16_t> first_slot;
@@ -76,6 +78,7 @@ struct Pass {
   Nanoseconds until_ns = 0;    // local time at which a session that is still unanswered ends
   std::uint16_t slot = 0;      // a slot that the other node owns under this epoch
   std::uint32_t epoch = 0;
+  std::uint64_t service = 0;    // see wire::CookieReply
   bool is_from_session = true;  // otherwise `features` is unknown
 };
 

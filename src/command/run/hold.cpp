@@ -172,6 +172,7 @@ Connection connect(const HoldSettings& settings, Signals& signals,
     options.session.first_slot = slot_of({name.namespace_id, {name.bytes.data(), name.length}});
   }
   options.awaits_distant_close = false;
+  options.has_grace = false;
   options.session.resume_within_ns = settings.resume_within_ns;
   options.session.lock_delay_ms = static_cast<std::uint32_t>(settings.lock_delay_ns / kMillisecond);
   const ClientDescription description = describe_process({.what = settings.tell,
@@ -405,7 +406,7 @@ int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& 
   if (settings.detach) {
     if (const std::optional<int> code = leave_kept(client, *taken.lock, settings, report))
       return *code;
-    client.close();
+    client.close_all();
     HoldSettings for_older_node = settings;
     for_older_node.as_lease = true;
     return take_and_hold(for_older_node, signals, report);
