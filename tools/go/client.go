@@ -26,22 +26,24 @@ const requestSlotsWanted = 32
 type Client struct {
 	config      Config
 	isClosed    atomic.Bool
-	closing     sync.Once
+	closing     *closing
 	isResolving atomic.Bool
 	callers     atomic.Int64  // the goroutines in run
 	reached     chan struct{} // see await
 	inbox       inbox
 
-	mu        sync.Mutex // guards what follows, and all holds
-	core      *core
-	paths     map[netip.AddrPort]*path // nil after stop
-	loan      loan
-	agent     agentLink
-	timer     *time.Timer
-	timerNs   int64 // when it fires; never once it has fired
-	spares    spares
-	isAwaited func() bool
-	working   []*work
+	mu          sync.Mutex // guards what follows, and all holds
+	core        *core
+	paths       map[netip.AddrPort]*path // nil after stop
+	lastSockets map[bool]*lastSocket
+	services    *serviceCheck
+	loan        loan
+	agent       agentLink
+	timer       *time.Timer
+	timerNs     int64 // when it fires; never once it has fired
+	spares      spares
+	isAwaited   func() bool
+	working     []*work
 }
 
 // Connect opens a session with the first server that answers. The context limits only this call.
@@ -59,19 +61,31 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("driftlock: %w", err)
 	}
-	c := &Client{config: config, reached: make(chan struct{}, 1), paths: map[netip.AddrPort]*path{}}
+	c := &Client{config: config, reached: make(chan struct{}, 1), paths: map[netip.AddrPort]*path{},
+		lastSockets: reserveSockets(servers), closing: newClosing()}
 	c.core = newCore(&environment{
 		termNs: int64(config.Term), lockDelayMs: uint32(config.LockDelay.Milliseconds()), drift: localDrift,
 		earlyGrants: config.EarlyGrants, description: config.describe(), requestSlots: requestSlotsWanted,
 		servers: servers, key: func() clientKey { return key.current(config.KeyFile) }, random: randomBytes,
 		namespace: config.Namespace, requestSlotsMax: waitSlotsMax, resumeWithinNs: int64(config.ResumeWithin),
-		warn: func(text string) { go config.Logf("driftlock: %s", text) },
+		hasGrace: true, admission: admissionPaused, warn: func(text string) { go config.Logf("driftlock: %s", text) },
 	})
+	c.services = newServiceCheck(c.core.env)
 	c.timer, c.timerNs = time.AfterFunc(time.Hour, c.tick), never
 	for i := range c.spares.timers {
 		c.spares.timers[i] = time.AfterFunc(time.Hour, c.tick)
 	}
-	if c.turn(func() {}); config.Lazy || c.await(limited, func() {}, c.core.isOpen) {
+	if config.Lazy {
+		c.turn(func() {})
+		return c, nil
+	}
+	isSettled := c.await(limited, func() {}, func() bool {
+		return c.core.env.admission == admissionShut || (c.core.env.admission == admissionOpen && c.core.isOpen())
+	})
+	if err := c.whyShut(); err != nil {
+		c.Abandon()
+		return nil, fmt.Errorf("driftlock: %w", err)
+	} else if isSettled {
 		return c, nil
 	}
 	why := c.whyUnanswered()
@@ -79,25 +93,6 @@ func Connect(ctx context.Context, config Config) (*Client, error) {
 		return nil, fmt.Errorf("driftlock: %w (%s: %v)", ctx.Err(), config.Servers, why)
 	}
 	return nil, fmt.Errorf("driftlock: %w", fmt.Errorf("%s: %w", config.Servers, why))
-}
-
-// Close releases all locks and ends all waits. After ErrNoAnswer the locks end with their leases.
-// It first tells leaders to stop, and waits for them for their Grace or Config.Timeout, whichever is longer.
-// If a leader's callback calls Close, it returns at once, and the close follows the callback.
-func (c *Client) Close() (err error) {
-	c.isClosed.Store(true)
-	told := c.stopWork()
-	if len(told) > 0 && isCalledByWork() {
-		go c.Close()
-		return nil
-	}
-	c.closing.Do(func() {
-		defer c.stop()
-		if c.awaitWork(told); !c.await(context.Background(), c.core.close, c.core.isClosed) {
-			err = fmt.Errorf("driftlock: close: %w", ErrNoAnswer)
-		}
-	})
-	return err
 }
 
 // run waits for the outcome of an operation. If onDone is not nil, it is called with Client.mu.
@@ -121,6 +116,11 @@ func (c *Client) run(ctx context.Context, o *operation, onDone func()) error {
 		c.turn(func() { c.core.cancel(o) })
 	}
 	switch {
+	case o.reply != nil && o.reply.status == statusSessionEnded && !c.isClosed.Load():
+		if err := c.whyShut(); err != nil {
+			return err
+		}
+		return ErrNoAnswer // the servers have agreed again since
 	case o.reply != nil:
 		return o.reply.status.asError()
 	case ctx.Err() != nil:
@@ -129,6 +129,13 @@ func (c *Client) run(ctx context.Context, o *operation, onDone func()) error {
 		return c.whyUnanswered()
 	}
 	return ErrNoAnswer
+}
+
+// whyShut returns nil unless the servers are two services.
+func (c *Client) whyShut() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.services.err()
 }
 
 // whyUnanswered returns the reason for which a node opens no session, or ErrNoAnswer.

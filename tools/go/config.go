@@ -13,17 +13,20 @@ import (
 	"time"
 )
 
-// Config says where and how to connect. The zero value goes by the environment and /etc/driftlock/client.toml.
+// Config says where and how to connect. A field that is zero comes from the environment, else from
+// /etc/driftlock/client.toml.
 type Config struct {
-	// Servers is "HOST:PORT", or several with commas. If empty: DRIFTLOCK_SERVER, else the settings file, else
-	// 127.0.0.1:4780. DRIFTLOCK_CLIENT_ID, DRIFTLOCK_NAMESPACE and that file then fill in their fields too.
-	// The file's namespace applies only if DRIFTLOCK_CONFIG names the file.
+	// Servers is "HOST:PORT", or several nodes of one cluster with commas: DRIFTLOCK_SERVER, else 127.0.0.1:4780.
+	// If it is set, the file's namespace does not apply.
 	Servers string
-	// KeyFile is read again for every new session. If empty: DRIFTLOCK_KEY_FILE, else /etc/driftlock/client.key.
+	// KeyFile is read again for every new session: DRIFTLOCK_KEY_FILE, else /etc/driftlock/client.key.
 	KeyFile string
-	// ClientID chooses an entry of a key file that has several.
-	ClientID  uint64
+	// ClientID chooses an entry of a key file that has several: DRIFTLOCK_CLIENT_ID.
+	ClientID uint64
+	// Namespace is that of all locks: DRIFTLOCK_NAMESPACE, else 0.
 	Namespace uint16
+	// NamesNamespace says that a Namespace of 0 is meant, and not left unset.
+	NamesNamespace bool
 	// Term is the lease term wanted; 0 takes the node's default.
 	Term time.Duration
 	// Timeout limits Connect, TryLock, Unlock and Close; 0 means 5 s.
@@ -37,7 +40,7 @@ type Config struct {
 	EarlyGrants bool
 	// Lazy lets Connect succeed while no node answers. Later calls wait for one.
 	Lazy bool
-	// Logf gets warnings of lost or forgotten locks and ignored settings; nil means log.Printf.
+	// Logf gets warnings of lost or forgotten locks and of wrong settings; nil means log.Printf.
 	Logf func(format string, arguments ...any)
 	// ResumeWithin suspends locks for up to this time if their lease runs out; an hour at most. See Lock.AwaitResume.
 	ResumeWithin time.Duration
@@ -55,16 +58,18 @@ func firstOf[T comparable](values ...T) (zero T) {
 	return zero
 }
 
-func numberFrom(variable string, bits int, given uint64) (uint64, error) {
+// numberFrom leaves the number as it is if the variable is unset or empty.
+func numberFrom[T uint16 | uint64](variable string, bits int, number *T) (isSet bool, err error) {
 	text := os.Getenv(variable)
-	if given != 0 || text == "" {
-		return given, nil
+	if text == "" {
+		return false, nil
 	}
-	number, err := strconv.ParseUint(strings.TrimSpace(text), 10, bits)
+	read, err := strconv.ParseUint(strings.TrimSpace(text), 10, bits)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %q is no whole number in range", variable, text)
+		return false, fmt.Errorf("%s: %q is no whole number in range", variable, text)
 	}
-	return number, nil
+	*number = T(read)
+	return true, nil
 }
 
 func (c *Config) complete() (err error) {
@@ -85,32 +90,48 @@ func (c *Config) complete() (err error) {
 	if c.Logf == nil {
 		c.Logf = log.Printf
 	}
-	var file settingsFile
-	if c.Servers == "" {
-		if file, err = c.hostSettings(); err != nil {
-			return err
-		}
-	} else if named := os.Getenv("DRIFTLOCK_NAMESPACE"); c.Namespace == 0 && strings.Trim(named, "0") != "" {
-		c.Logf("driftlock: DRIFTLOCK_NAMESPACE=%s is ignored, because this program names its server: it locks in namespace 0", named)
+	return c.fillIn()
+}
+
+// fillIn follows docs/clients.md, "Settings".
+func (c *Config) fillIn() (err error) {
+	hasID, namesServer := c.ClientID != 0, c.Servers != ""
+	if c.NamesNamespace = c.NamesNamespace || c.Namespace != 0; !c.NamesNamespace {
+		c.NamesNamespace, err = numberFrom("DRIFTLOCK_NAMESPACE", 16, &c.Namespace)
 	}
+	if err == nil && !hasID {
+		hasID, err = numberFrom("DRIFTLOCK_CLIENT_ID", 63, &c.ClientID)
+	}
+	if err != nil {
+		return err
+	}
+	c.Servers, c.KeyFile = firstOf(c.Servers, os.Getenv("DRIFTLOCK_SERVER")), firstOf(c.KeyFile, os.Getenv("DRIFTLOCK_KEY_FILE"))
+	file, err := c.hostSettings(c.KeyFile != "" && (namesServer || (c.Servers != "" && c.NamesNamespace)))
+	if err == nil && !c.NamesNamespace && namesServer {
+		err = file.checkOwnServer(c.Servers)
+	} else if !c.NamesNamespace {
+		c.Namespace = file.Namespace
+	}
+	if err != nil {
+		return err
+	}
+	if !hasID && c.KeyFile == "" {
+		c.ClientID = file.ClientID
+	}
+	c.Servers = firstOf(c.Servers, file.Server, usualServer)
 	c.Description = firstOf(c.Description, os.Getenv("DRIFTLOCK_DESCRIPTION"), file.Description)
 	c.tell = firstOf(os.Getenv("DRIFTLOCK_TELL"), file.Tell)
-	c.KeyFile, err = filepath.Abs(firstOf(c.KeyFile, os.Getenv("DRIFTLOCK_KEY_FILE"), file.KeyFile, "/etc/driftlock/client.key"))
-	if err != nil || c.Servers != "" {
-		return err
-	}
-	c.Servers = firstOf(os.Getenv("DRIFTLOCK_SERVER"), file.Server, "127.0.0.1:4780")
-	if c.ClientID, err = numberFrom("DRIFTLOCK_CLIENT_ID", 63, c.ClientID); err != nil {
-		return err
-	}
-	namespace, err := numberFrom("DRIFTLOCK_NAMESPACE", 16, uint64(c.Namespace))
-	c.ClientID, c.Namespace = firstOf(c.ClientID, file.ClientID), firstOf(uint16(namespace), file.Namespace)
+	c.KeyFile, err = filepath.Abs(firstOf(c.KeyFile, file.KeyFile, "/etc/driftlock/client.key"))
 	return err
 }
 
-// resolve fails only if a server is malformed, or none has an address.
-func (c *Config) resolve(ctx context.Context) (found []netip.AddrPort, failure error) {
-	for _, server := range strings.Split(c.Servers, ",") {
+type serverName struct {
+	host string
+	port uint16
+}
+
+func parseServers(servers string) (names []serverName, err error) {
+	for _, server := range strings.Split(servers, ",") {
 		if strings.Contains(server, "://") {
 			return nil, fmt.Errorf("server %q is not HOST:PORT: leave out the scheme; clients use UDP, by default at port 4780", server)
 		}
@@ -122,13 +143,24 @@ func (c *Config) resolve(ctx context.Context) (found []netip.AddrPort, failure e
 		if err != nil || port == 0 || host == "" {
 			return nil, fmt.Errorf("server %q is not HOST:PORT", server)
 		}
+		names = append(names, serverName{host, uint16(port)})
+	}
+	return names, nil
+}
+
+// resolve fails only if a server is malformed, or none has an address.
+func (c *Config) resolve(ctx context.Context) (found []netip.AddrPort, failure error) {
+	names, failure := parseServers(c.Servers)
+	for _, name := range names {
 		var addresses []netip.Addr
-		addresses, failure = net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		addresses, failure = net.DefaultResolver.LookupNetIP(ctx, "ip", name.host)
 		if failure != nil {
 			failure = fmt.Errorf("%w. Correct the name in DRIFTLOCK_SERVER or in client.toml", failure)
 		}
 		for _, address := range addresses {
-			found = append(found, netip.AddrPortFrom(address.Unmap(), uint16(port)))
+			if server := netip.AddrPortFrom(address.Unmap(), name.port); !among(server, found...) {
+				found = append(found, server)
+			}
 		}
 	}
 	if len(found) == 0 {

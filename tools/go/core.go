@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	ms        int64 = 1_000_000
-	never     int64 = math.MaxInt64
-	tellingNs       = 1500 * ms // if a successor does not hear the client by then, it waits for the lease
+	ms           int64 = 1_000_000
+	never        int64 = math.MaxInt64
+	tellingNs          = 1500 * ms // if a successor does not hear the client by then, it waits for the lease
+	usualGraceNs       = 1000 * ms
 )
 
 // after adds without overflow.
@@ -22,11 +23,21 @@ type datagram struct {
 	bytes []byte
 }
 
+// An admission says what becomes of acquires: they go out, wait in the client, or end as statusSessionEnded.
+type admission uint8
+
+const (
+	admissionOpen admission = iota
+	admissionPaused
+	admissionShut
+)
+
 // An environment is what all parts of a core share: its settings, the time, and its output.
 type environment struct {
 	termNs          int64
 	addedTermNs     int64 // the part of termNs that is for a grace; renewals are timed by the rest
 	hasChangedTerm  bool  // so renewals state it
+	hasGrace        bool  // a program that checks its locks is told a grace early
 	resumeWithinNs  int64
 	lockDelayMs     uint32
 	namespace       uint16
@@ -42,6 +53,7 @@ type environment struct {
 	identity        []byte                 // by these 8 random bytes nodes know that sessions belong to one client
 
 	nowNs     int64 // a local clock that never steps
+	admission admission
 	datagrams []datagram
 
 	nonces   []byte // drawn ahead, because a datagram must not cost a system call
@@ -136,6 +148,24 @@ func (c *core) submit(o *operation) {
 // cancel ends an operation without an answer. What it is granted later is released.
 func (c *core) cancel(o *operation) { c.locking.operations.finish(o, nil) }
 
+// setAdmission: admissionShut also ends every wait for a lock or for its change.
+func (c *core) setAdmission(to admission) {
+	if c.env.admission == to {
+		return
+	}
+	c.env.admission = to
+	operations := c.locking.operations
+	for _, o := range operations.active.all() {
+		if to == admissionShut && isWait(o) {
+			operations.finish(o, &reply{status: statusSessionEnded})
+		} else if acquires(o.op) && o.attempt.call == nil {
+			operations.sendAgain(o)
+		}
+	}
+}
+
+func isWait(o *operation) bool { return acquires(o.op) || o.waitNs != 0 }
+
 func (c *core) close() {
 	if !c.isClosing && c.router.slots.version != 0 && c.mayTell() {
 		c.farewell = farewell{willOf(c), c.env.nowNs + farewellNs}
@@ -174,6 +204,11 @@ func (c *core) step() int64 {
 	k.operations.step()
 	c.tellSuccessors()
 	c.changeIdentityIfFree()
+	for _, a := range k.holds.attachments {
+		if a.holds.size() > 0 {
+			a.session.keepGrace()
+		}
+	}
 	return least(k.early.step(), c.router.step(), c.send(), k.holds.wakeNs(), k.operations.wakeNs())
 }
 

@@ -21,6 +21,7 @@ type hold struct {
 	isUsed     bool        // the program has got it
 	isOverlong bool        // its longest hold is over
 	hasEnded   bool
+	user       any    // what the program has of it; may be nil
 	onStepDown func() // may be nil
 	onSuspend  func() // may be nil, and may be called more than once for one suspension
 	onEnd      func() // may be nil

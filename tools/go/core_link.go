@@ -183,6 +183,11 @@ func (l *link) receive(h header, in []byte) {
 	l.checkLease()
 }
 
+// isSameNode: a node that has lost its state may have the same epoch again.
+func (l *link) isSameNode(opened *session) bool {
+	return l.session != nil && l.session.epoch == opened.epoch && among(l.session.service, 0, opened.service)
+}
+
 func (l *link) takeOpening(s *session, refusal error) {
 	switch nowNs := l.env.nowNs; {
 	case refusal != nil:
@@ -193,7 +198,7 @@ func (l *link) takeOpening(s *session, refusal error) {
 		l.mayOpenNs = nowNs + delayNs
 	case s == nil:
 		return
-	case l.session != nil && l.session.epoch == s.epoch && l.listener.holdsLocks():
+	case l.isSameNode(s) && l.listener.holdsLocks():
 		l.mayOpenNs = nowNs + l.env.hurried(refusedMaxNs) // no restart: an unsigned error must cost no lock
 	default:
 		if l.session != nil {

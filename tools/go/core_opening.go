@@ -14,12 +14,13 @@ const (
 
 // An opening is the handshake by which a session begins. docs/protocol.md, "Opening a session".
 type opening struct {
-	env    *environment
-	key    clientKey
-	secret []byte // of X25519
-	record openRequest
-	sentNs map[uint64]int64 // by nonce
-	dueNs  int64
+	env     *environment
+	key     clientKey
+	secret  []byte // of X25519
+	record  openRequest
+	sentNs  map[uint64]int64 // by nonce
+	dueNs   int64
+	service uint64 // of the last cookie
 
 	unanswered     int // opens since the last cookie
 	opensForCookie int // how many opens the cookie took; 0 without a cookie
@@ -68,7 +69,7 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 	answer := decodeOpenReply(records)
 	if answer.status == statusCookie {
 		if o.record.cookie != answer.cookie {
-			o.record.cookie, o.dueNs = answer.cookie, 0
+			o.record.cookie, o.dueNs, o.service = answer.cookie, 0, decodeCookieReply(records).service
 			o.opensForCookie, o.unanswered = o.unanswered, 0
 			if h.nonce == o.firstNonce {
 				o.opensForCookie = 1
@@ -90,7 +91,7 @@ func (o *opening) receive(h header, in []byte) (*session, error) {
 		env: o.env, sealer: keys, id: answer.sessionID, epoch: h.epoch, features: answer.features,
 		termNs: answer.termNs, lease: newLease(o.env.drift, h, sentNs, o.env.nowNs),
 		slots: make([]*call, answer.slots), sent: map[uint64]transmission{}, askedNs: never,
-		clientKey: o.key, holdMaxNs: int64(answer.holdMaxMs) * ms,
+		clientKey: o.key, holdMaxNs: int64(answer.holdMaxMs) * ms, service: o.service, answeredNs: o.env.nowNs,
 	}
 	s.lease.extend(answer.leaseEndNs)
 	s.renewNs = s.nextRenewal(3)

@@ -159,8 +159,12 @@ func (s *operations) linkFor(o *operation) *link {
 }
 
 func (s *operations) send(o *operation) {
+	if s.env.admission == admissionShut && isWait(o) {
+		s.finish(o, &reply{status: statusSessionEnded})
+		return
+	}
 	l := s.linkFor(o)
-	if !s.rules.maySend(o) || l == nil {
+	if (s.env.admission == admissionPaused && acquires(o.op)) || !s.rules.maySend(o) || l == nil {
 		s.pause(o)
 		return
 	}

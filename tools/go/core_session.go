@@ -24,6 +24,7 @@ type session struct {
 	env             *environment
 	sealer          sealer
 	id, life        uint64
+	service         uint64 // see cookieReply
 	epoch, features uint32
 	termNs          int64
 	holdMaxNs       int64 // the namespace's longest hold; 0 = none
@@ -44,6 +45,7 @@ type session struct {
 	ownCalls        []*call
 	heardLoss       uint64 // a token; the next renewal acknowledges it
 	renewNs         int64
+	answeredNs      int64 // the last renewal, or the open
 	renewedNs       int64 // when the last successful renewal was first sent
 	slotsWanted     uint8 // 0 until all request slots have been in use
 	audit           audit
@@ -256,7 +258,7 @@ func (s *session) take(c *call, r reply, nodeNs int64) bool {
 
 func (s *session) takeRenewal(r reply) {
 	renewal := decodeRenewReply(r.record[:])
-	s.termNs = firstOf(renewal.termNs, s.termNs)
+	s.termNs, s.answeredNs = firstOf(renewal.termNs, s.termNs), s.env.nowNs
 	for r.status == statusOK && int64(len(s.slots)) < least(int64(renewal.slots), int64(s.slotsWanted)) {
 		s.slots = append(s.slots, nil)
 	}
@@ -277,6 +279,22 @@ func (s *session) takeRenewal(r reply) {
 
 func (s *session) nextRenewal(part int64) int64 {
 	return s.env.nowNs + greater((least(s.termNs, s.lease.untilNs-s.env.nowNs)-s.env.addedTermNs)/part, s.leastGapNs())
+}
+
+// graceNs is that of every lock. Renewals come earlier by as much, so a short term leaves a shorter grace.
+func (s *session) graceNs() int64 {
+	if !s.env.hasGrace {
+		return 0
+	}
+	return greater(least(s.plainTermNs()/5, s.plainTermNs()/3-s.leastGapNs(), usualGraceNs), 0)
+}
+
+// keepGrace is for a session with locks: it outlasts an outage of two thirds of the term, and then still has its grace.
+func (s *session) keepGrace() {
+	if graceNs := s.graceNs(); graceNs != 0 && s.slots[ownSlot] == nil {
+		restedNs := s.answeredNs + greater(s.plainTermNs()/20, s.leastGapNs())
+		s.renewNs = least(s.renewNs, greater(s.lease.untilNs-s.termNs+s.plainTermNs()/3-graceNs, restedNs))
+	}
 }
 
 func (s *session) plainTermNs() int64 { return s.env.plainTermNs(s.termNs) }

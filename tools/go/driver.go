@@ -4,6 +4,7 @@ package driftlock
 
 import (
 	"context"
+	"net/netip"
 	"runtime"
 	"sync"
 	"time"
@@ -24,8 +25,9 @@ func (c *Client) turn(work func()) {
 	if work(); c.paths == nil {
 		return
 	}
+	checkNs := c.followServices()
 	// Setting a timer wakes a thread of the runtime. A timer that fires too early does no harm.
-	if dueNs := least(c.serveWork(), c.core.step(), c.checkLoan(), env.nowNs+timerMaxNs); dueNs < c.timerNs {
+	if dueNs := least(checkNs, c.serveWork(), c.core.step(), c.checkLoan(), env.nowNs+timerMaxNs); dueNs < c.timerNs {
 		c.timerNs = dueNs
 		c.timer.Reset(time.Duration(dueNs - env.nowNs))
 	}
@@ -38,6 +40,20 @@ func (c *Client) turn(work func()) {
 		c.isAwaited = nil
 		c.reached <- struct{}{}
 	}
+}
+
+// followServices needs Client.mu, and returns when to call again.
+func (c *Client) followServices() int64 {
+	if c.isClosed.Load() {
+		c.core.setAdmission(admissionShut)
+		return never
+	}
+	dueNs, to := c.services.step(c.core.isOpen()), c.services.admission()
+	if to == admissionShut && c.core.env.admission != to && c.isAwaited == nil {
+		go c.config.Logf("driftlock: %v", c.services.err())
+	}
+	c.core.setAdmission(to)
+	return dueNs
 }
 
 // tick is a timer's turn.
@@ -121,6 +137,9 @@ func (c *Client) stop() {
 		for _, p := range c.paths {
 			p.close()
 		}
+		for _, each := range c.lastSockets {
+			each.Close()
+		}
 		c.paths = nil
 		c.agent.withdraw()
 		c.timer.Stop()
@@ -130,11 +149,20 @@ func (c *Client) stop() {
 	})
 }
 
-func (c *Client) resolveAgain() {
+// resolveAgain follows the silence of a node. If that node has served, another service may be in its place.
+func (c *Client) resolveAgain(silent netip.AddrPort) {
 	defer c.isResolving.Store(false)
 	ctx, cancel := context.WithTimeout(context.Background(), c.config.Timeout)
 	defer cancel()
 	if servers, err := c.config.resolve(ctx); err == nil {
-		c.turn(func() { c.core.env.servers = servers })
+		c.turn(func() {
+			isNew := among(silent, c.core.router.slots.serving...) || len(servers) != len(c.core.env.servers)
+			for _, each := range servers {
+				isNew = isNew || !among(each, c.core.env.servers...)
+			}
+			if c.core.env.servers = servers; isNew {
+				c.services.begin()
+			}
+		})
 	}
 }

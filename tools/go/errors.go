@@ -30,6 +30,8 @@ var (
 	ErrLost = errors.New("the lock is not held any more")
 	// ErrClosed says that the client was closed.
 	ErrClosed = errors.New("the client is closed")
+	// ErrInUse says that a closed client keeps locks, because the program has not unlocked them yet.
+	ErrInUse = errors.New("locks stay taken until their Unlock, or until Abandon")
 	// ErrSeveralNodes says that no one node serves all locks of a group.
 	//
 	// Deprecated: LockAll takes such a group too, and no call returns this error.

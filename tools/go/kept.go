@@ -195,7 +195,10 @@ func (l *Lock) decline() {
 }
 
 func (l *Lock) store(ctx context.Context, o *operation) error {
-	if !l.Held() {
+	l.client.mu.Lock()
+	isGranted := l.isGranted()
+	l.client.mu.Unlock()
+	if !isGranted {
 		return ErrLost
 	}
 	wanted, _ := l.client.claimOf(l.name)

@@ -26,9 +26,14 @@ type heldLock struct {
 	hold               *hold
 	ctx                context.Context // a resumed lock gets a new one
 	cancelCtx          func()
-	holdMaxNs, limitNs int64       // the longest hold, and the local time at which it ends
-	timer              *time.Timer // nil without a longest hold
-	graceNs            int64       // of work under this lock; it follows the longest hold
+	holdMaxNs, limitNs int64         // the longest hold, and the local time at which it ends
+	timer              *time.Timer   // nil without a longest hold
+	graceNs            int64         // of work under this lock; it follows the longest hold
+	stepTimer          *time.Timer   // cancels ctx a grace before the lease ends; nil until the program has asked for ctx
+	ended              chan struct{} // nil until the client closes
+	isWork             bool          // a work says when to stop
+	isTold             bool          // that it is lost, although its grace was still running
+	isForgotten        bool
 	isLogged           bool
 }
 
@@ -37,25 +42,18 @@ func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 	l := &heldLock{client: c, name: name, hold: h, stepDown: make(chan struct{}),
 		holdMaxNs: least(firstOf(holdMaxNs, never), firstOf(h.place.session.holdMaxNs, never))}
 	l.ctx, l.cancelCtx = context.WithCancel(context.Background())
-	h.onEnd, h.onSuspend, h.onStepDown = l.cancel, l.cancel, func() { close(l.stepDown) }
+	h.user, h.onEnd, h.onSuspend, h.onStepDown = l, l.end, l.cancel, func() { close(l.stepDown) }
 	h.onLoss = func() { l.logLoss("its lease has ended, or it was revoked") }
 	if l.limitNs = after(c.core.env.nowNs, l.holdMaxNs); l.limitNs != never {
 		l.timer = time.AfterFunc(time.Duration(l.holdMaxNs), func() { c.turn(l.checkLimit) })
-		h.onEnd = func() { l.cancel(); l.timer.Stop() }
 	}
 	given := &Lock{l}
-	runtime.SetFinalizer(given, logIfForgotten)
+	runtime.SetFinalizer(given, forget)
 	return given
 }
 
 // cancel needs Client.mu.
 func (l *heldLock) cancel() { l.cancelCtx() }
-
-func logIfForgotten(l *Lock) {
-	if l.Context().Err() == nil {
-		go l.client.config.Logf("driftlock: the lock %q was forgotten without Unlock; it stays held until Close", l.name)
-	}
-}
 
 // logLoss needs Client.mu. The log may be slow, and must not delay renewals.
 func (l *heldLock) logLoss(cause string) {
@@ -69,7 +67,7 @@ func (l *heldLock) logLoss(cause string) {
 func (l *heldLock) checkLimit() {
 	leftNs := l.limitNs - l.client.core.env.nowNs
 	if leftNs <= 0 {
-		l.hold.isOverlong = true
+		l.hold.isOverlong = !l.isTold
 		if l.cancel(); !l.hold.hasEnded {
 			l.logLoss("its longest hold is over")
 		}
@@ -78,7 +76,7 @@ func (l *heldLock) checkLimit() {
 	if leftNs > 0 && !l.hold.hasEnded {
 		l.timer.Reset(time.Duration(leftNs))
 	} else {
-		l.client.core.submit(&operation{op: opRelease, hold: l.hold})
+		l.release()
 	}
 }
 
@@ -87,7 +85,7 @@ func (l *Lock) Extend() error {
 	l.client.mu.Lock()
 	defer l.client.mu.Unlock()
 	nowNs := localNs()
-	if nowNs >= least(l.hold.untilNs(), l.limitNs) {
+	if l.isTold || nowNs >= least(l.hold.untilNs(), l.limitNs) {
 		return fmt.Errorf("driftlock: extend %q: %w", l.name, ErrLost)
 	}
 	l.limitNs = after(nowNs, l.holdMaxNs)
@@ -113,13 +111,16 @@ func (l *Lock) Token() uint64 {
 	return l.hold.token
 }
 
-// Context is cancelled when the lock is lost, suspended or released. A timer does that, which may be late; Held is exact.
+// Context is cancelled when Held becomes false. A timer does that, which may be late; Held is exact.
 // A resumed lock has a new context.
 func (l *Lock) Context() context.Context {
 	l.client.mu.Lock()
 	defer l.client.mu.Unlock()
-	if l.ctx.Err() != nil && localNs() < least(l.hold.untilNs(), l.limitNs) {
-		l.ctx, l.cancelCtx = context.WithCancel(context.Background())
+	if leftNs := l.leftNs(); leftNs > 0 {
+		if l.ctx.Err() != nil {
+			l.ctx, l.cancelCtx = context.WithCancel(context.Background())
+		}
+		l.checkAfter(leftNs)
 	}
 	return l.ctx
 }
@@ -147,31 +148,31 @@ func (l *Lock) mayResume() bool {
 	return l.client.config.ResumeWithin != 0 && !l.hold.hasEnded && localNs() < l.limitNs && !l.client.isClosed.Load()
 }
 
-// Held is true until a node might grant the lock to another client. Once false, only a resumption makes it true.
+// Held is true until a grace before a node might grant the lock to another client, or until the client closes.
+// Once false, only a resumption makes it true.
 func (l *Lock) Held() bool { return l.Remaining() > 0 }
 
-// Remaining is how long the lock is sure to be held without another renewal.
+// Remaining is how long Held is sure to be true without another renewal.
 func (l *Lock) Remaining() time.Duration {
 	l.client.mu.Lock()
 	defer l.client.mu.Unlock()
-	leftNs := greater(least(l.hold.untilNs(), l.limitNs)-localNs(), 0)
-	if leftNs == 0 {
-		l.cancel()
-	}
-	return time.Duration(leftNs)
+	return time.Duration(l.leftNs())
 }
 
 // Unlock releases the lock. It returns ErrLost if the lock was not held until now.
 // After ErrNoAnswer the release goes on in the background.
 func (l *Lock) Unlock() error {
 	defer runtime.KeepAlive(l)
+	l.client.mu.Lock()
+	isGranted, isOverlong := l.isGranted(), !l.isTold && localNs() >= l.limitNs
+	l.client.mu.Unlock()
 	err := ErrLost
-	if l.Held() {
+	if isGranted {
 		err = l.client.run(context.Background(), &operation{op: opRelease, hold: l.hold}, nil)
-	} else if l.mayResume() {
-		l.client.turn(func() { l.client.core.submit(&operation{op: opRelease, hold: l.hold}) })
+	} else if !isOverlong { // checkLimit releases that
+		l.client.turn(l.release)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrClosed) { // the close has overtaken the release
 		return fmt.Errorf("driftlock: unlock %q: %w", l.name, err)
 	}
 	return nil
@@ -193,7 +194,7 @@ func (l *Lock) convert(ctx context.Context, mode uint8, waitNs int64) error {
 		err = l.client.run(ctx, o, func() {
 			// Without a reply the mode is not known. After a longest hold, checkLimit releases.
 			if o.reply == nil && localNs() < l.limitNs {
-				l.client.core.submit(&operation{op: opRelease, hold: l.hold})
+				l.release()
 			}
 		})
 	}

@@ -387,6 +387,31 @@ func decodeOpenReply(in []byte) (r openReply) {
 	return r
 }
 
+const cookieReplyBytes = 96
+
+// cookieReply: Further fields of an OpenReply with the status `cookie`, and of a single node's refusals.
+type cookieReply struct {
+	op       uint8
+	status   Status
+	isSingle uint8
+	service  uint64
+}
+
+func (r cookieReply) put(out []byte) {
+	out[0] = r.op
+	out[1] = uint8(r.status)
+	out[3] = r.isSingle
+	le.PutUint64(out[8:], r.service)
+}
+
+func decodeCookieReply(in []byte) (r cookieReply) {
+	r.op = in[0]
+	r.status = Status(in[1])
+	r.isSingle = in[3]
+	r.service = le.Uint64(in[8:])
+	return r
+}
+
 const anyRequestBytes = 96
 
 // anyRequest: The fields of every request below. An operation without a record of its own has only these.

@@ -5,7 +5,6 @@ package driftlock
 import (
 	"crypto/aes"
 	"crypto/cipher"
-	"crypto/rand"
 	"crypto/subtle"
 
 	"github.com/minio/highwayhash"
@@ -109,7 +108,7 @@ func digest(size int, key []byte, parts ...[]byte) []byte {
 
 func randomBytes(count int) []byte {
 	out := make([]byte, count)
-	if _, err := rand.Read(out); err != nil {
+	if err := readRandom(out); err != nil {
 		panic(err)
 	}
 	return out

@@ -16,7 +16,10 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-const usualSettingsPath = "/etc/driftlock/client.toml"
+const (
+	usualSettingsPath = "/etc/driftlock/client.toml"
+	usualServer       = "127.0.0.1:4780"
+)
 
 type settingsFile struct {
 	Server, Admin, Tell, Description, KeyFile string
@@ -128,32 +131,32 @@ func isAbsent(path string) bool {
 	return errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// hostSettings returns what the file contributes to the configuration.
-//
-// Its namespace applies only if DRIFTLOCK_CONFIG names the file. Otherwise a program would change its namespace when
-// this package is upgraded, and old and new processes would share no lock.
-func (c *Config) hostSettings() (settingsFile, error) {
-	named := os.Getenv("DRIFTLOCK_CONFIG")
-	if named == "" && isAbsent(usualSettingsPath) {
+func settingsPath() string { return firstOf(os.Getenv("DRIFTLOCK_CONFIG"), usualSettingsPath) }
+
+// hostSettings reads the file. If isSpare, the file decides neither where the program locks nor with which key.
+func (c *Config) hostSettings(isSpare bool) (settingsFile, error) {
+	isNamed := os.Getenv("DRIFTLOCK_CONFIG") != ""
+	if !isNamed && isAbsent(usualSettingsPath) {
 		return settingsFile{}, nil
 	}
-	file, err := readSettings(firstOf(named, usualSettingsPath))
-	hasKey := c.KeyFile != "" || os.Getenv("DRIFTLOCK_KEY_FILE") != ""
-	if hasKey {
-		file.ClientID = 0 // it belongs to the file's key
-	}
-	if c.Namespace != 0 || os.Getenv("DRIFTLOCK_NAMESPACE") != "" {
-		file.Namespace = 0
-	}
-	if named != "" || (err != nil && (!hasKey || os.Getenv("DRIFTLOCK_SERVER") == "")) {
-		return file, err
-	}
-	if err != nil {
+	file, err := readSettings(settingsPath())
+	if err != nil && isSpare && !isNamed {
 		c.Logf("driftlock: %v; the file is ignored", err)
-	} else if file.Namespace != 0 {
-		c.Logf("driftlock: %s sets namespace %d, but this program locks in namespace 0. To follow the file, set "+
-			"DRIFTLOCK_CONFIG=%[1]s; to stay, set DRIFTLOCK_NAMESPACE=0", usualSettingsPath, file.Namespace)
+		return settingsFile{}, nil
 	}
-	file.Namespace = 0
-	return file, nil
+	return file, err
+}
+
+// checkOwnServer is for a program that names its own server, and so locks in namespace 0. That is refused if the file
+// puts other programs of that server into another namespace.
+func (f *settingsFile) checkOwnServer(servers string) error {
+	own, _ := parseServers(servers) // resolve reports its mistakes
+	others, _ := parseServers(firstOf(f.Server, usualServer))
+	for _, each := range own {
+		if f.Namespace != 0 && among(each, others...) {
+			return fmt.Errorf("%s sets namespace %d for %s, but this program names that server and no namespace. Name the "+
+				"namespace too, or set DRIFTLOCK_NAMESPACE to %[2]d or 0", settingsPath(), f.Namespace, servers)
+		}
+	}
+	return nil
 }

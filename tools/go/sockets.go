@@ -23,6 +23,7 @@ var mayPoll = os.Getenv("DRIFTLOCK_SPIN_US") != "0"
 
 // A path leads to one node. After silence its socket is replaced: only the source port or address may be broken.
 type path struct {
+	node           netip.AddrPort
 	socket, former *socket // the former one gets late answers; each may be nil
 	replaceNs      int64
 	isRefused      bool // the last news is an ICMP message that no program has the port
@@ -76,10 +77,10 @@ type loan struct {
 func (c *Client) send(d datagram) {
 	p, nowNs := c.paths[d.to], c.core.env.nowNs
 	if p == nil {
-		p = &path{}
+		p = &path{node: d.to}
 		c.paths[d.to] = p
 	} else if nowNs >= p.replaceNs && c.isResolving.CompareAndSwap(false, true) {
-		go c.resolveAgain()
+		go c.resolveAgain(d.to)
 	}
 	if p.socket == nil || nowNs >= p.replaceNs {
 		c.dial(p, d.to)
@@ -87,6 +88,8 @@ func (c *Client) send(d datagram) {
 	}
 	if p.replaceNs = least(p.replaceNs, nowNs+pathPatienceNs); p.socket != nil {
 		p.socket.Write(d.bytes)
+	} else {
+		c.sendByLastSocket(d)
 	}
 }
 
@@ -150,9 +153,16 @@ func (c *Client) readMissedAt(s *socket) {
 			}
 			s.path.replaceNs = never
 			c.core.setTime(localNs())
-			c.core.receive(buffer[:length])
+			c.deliver(s.path.node, buffer[:length])
 		}
 	})
+}
+
+// deliver needs Client.mu.
+func (c *Client) deliver(from netip.AddrPort, datagram []byte) {
+	if !c.services.receive(from, datagram) {
+		c.core.receive(datagram)
+	}
 }
 
 // take passes a datagram to the core. It returns whether that ended the only call, soon after the call before.
@@ -161,7 +171,7 @@ func (c *Client) take(s *socket, length int) (mayLend bool) {
 	env, active := c.core.env, &c.core.locking.operations.active
 	wasAlone := active.size() == 1
 	s.path.replaceNs = never
-	if c.core.receive(s.buffer[:length]); !wasAlone || active.size() != 0 || env.earlyGrants {
+	if c.deliver(s.path.node, s.buffer[:length]); !wasAlone || active.size() != 0 || env.earlyGrants {
 		return false
 	}
 	mayLend, c.loan.untilNs = env.nowNs < c.loan.untilNs, env.nowNs+loanNs

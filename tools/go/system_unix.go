@@ -4,6 +4,7 @@ package driftlock
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"time"
 
@@ -30,6 +31,20 @@ func pollSocket(descriptor uintptr, buffer []byte, end time.Time) int {
 			return 0
 		}
 	}
+}
+
+// unboundSocket returns a UDP socket that gets a port only when it sends; nil if there is none to be had.
+func unboundSocket(is6 bool) *net.UDPConn {
+	descriptor, err := unix.Socket(map[bool]int{false: unix.AF_INET, true: unix.AF_INET6}[is6], unix.SOCK_DGRAM, 0)
+	if err != nil {
+		return nil
+	}
+	unix.CloseOnExec(descriptor)
+	file := os.NewFile(uintptr(descriptor), "driftlock")
+	defer file.Close()
+	conn, _ := net.FilePacketConn(file)
+	udp, _ := conn.(*net.UDPConn)
+	return udp
 }
 
 // checkSecretFile refuses a file that others may use, unless a platform has mounted it so.

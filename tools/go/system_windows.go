@@ -1,6 +1,7 @@
 package driftlock
 
 import (
+	"net"
 	"syscall"
 	"time"
 	"unsafe"
@@ -28,6 +29,9 @@ func localNs() int64 {
 
 // pollSocket finds nothing, because a read of the runtime's sockets would block.
 func pollSocket(uintptr, []byte, time.Time) int { return 0 }
+
+// unboundSocket reserves nothing, because Windows sets a process no limit of sockets.
+func unboundSocket(bool) *net.UDPConn { return nil }
 
 // checkSecretFile accepts every file: on Windows its mode does not say who may read it.
 func checkSecretFile(string) error { return nil }

@@ -3,7 +3,6 @@ package driftlock
 // Work under a lock: docs/clients.md has the rule, which is the same in every client.
 
 import (
-	"context"
 	"fmt"
 	"reflect"
 	"runtime"
@@ -74,6 +73,7 @@ func (c *Client) beginWork(lock *Lock, grace time.Duration, tellToStop func()) (
 		w.renewalGapNs = greater(greater(termNs/3-w.noticeNs, termNs/20), session.leastGapNs())
 		if !c.isClosed.Load() && c.core.env.nowNs < w.stopNs() {
 			begun, c.working, lock.graceNs, session.renewNs = w, append(c.working, w), w.graceNs, 0
+			lock.isWork = true
 			c.core.keepTermFor(w.noticeNs)
 		}
 	})
@@ -81,7 +81,9 @@ func (c *Client) beginWork(lock *Lock, grace time.Duration, tellToStop func()) (
 }
 
 // stopNs is the local time at which the work must be told to stop, without another renewal.
-func (w *work) stopNs() int64 { return least(w.lock.hold.untilNs()-w.noticeNs, w.lock.limitNs) }
+func (w *work) stopNs() int64 {
+	return least(w.lock.hold.untilNs()-firstOf(w.noticeNs, w.lock.hold.place.session.graceNs()), w.lock.limitNs)
+}
 
 // serveWork needs Client.mu, and returns when to call again.
 func (c *Client) serveWork() int64 {
@@ -114,32 +116,6 @@ func (c *Client) endWork(w *work) {
 		}
 	})
 	close(w.ended)
-}
-
-// stopWork tells all work to stop, and returns that work.
-func (c *Client) stopWork() []*work {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, w := range c.working {
-		w.tellToStop()
-	}
-	return append([]*work(nil), c.working...)
-}
-
-// awaitWork waits for the longest grace or Config.Timeout, whichever is longer.
-func (c *Client) awaitWork(all []*work) {
-	limitNs := int64(c.config.Timeout)
-	for _, w := range all {
-		limitNs = greater(limitNs, w.graceNs)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(limitNs))
-	defer cancel()
-	for _, w := range all {
-		select {
-		case <-w.ended:
-		case <-ctx.Done():
-		}
-	}
 }
 
 // asWork marks the stack of a leader's callback, because a goroutine has no identity.
