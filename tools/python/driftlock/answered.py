@@ -4,11 +4,10 @@ import asyncio
 import contextlib
 import math
 import threading
-import time
 from collections.abc import Callable
 from typing import Any
 
-from . import system
+from . import clocks, system
 
 _SIGNAL_CHECK_S = 0.1
 
@@ -37,8 +36,8 @@ class Answered:
 
     def wait(self, timeout_s: float | None = None) -> bool:
         if not system.SIGNALS_END_WAITS:
-            end = time.monotonic() + (math.inf if timeout_s is None else timeout_s)
-            while not self._is_set and (left_s := end - time.monotonic()) > 0:
+            end = clocks.local_s() + (math.inf if timeout_s is None else timeout_s)
+            while not self._is_set and (left_s := end - clocks.local_s()) > 0:
                 self._gate.acquire(timeout=min(left_s, _SIGNAL_CHECK_S))
         elif not self._is_set:
             self._gate.acquire(timeout=-1 if timeout_s is None else min(max(timeout_s, 0), threading.TIMEOUT_MAX))

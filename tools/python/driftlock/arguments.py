@@ -31,7 +31,7 @@ def lock_mode(mode: Any) -> Mode:
         raise WrongArgument(f"a lock's mode is one of {names}, not {mode!r}") from None
 
 
-def permits(wanted: Any, of_all: Any, mode: Mode) -> tuple[int, int]:
+def _counts(wanted: Any, of_all: Any, mode: Mode) -> tuple[int, int]:
     """The permits and size of a semaphore; 0 and 0 for a lock."""
     numbers = []
     for number in (wanted, of_all):
@@ -40,7 +40,7 @@ def permits(wanted: Any, of_all: Any, mode: Mode) -> tuple[int, int]:
         numbers.append(int(number))
     if mode != Mode.SEMAPHORE:
         if numbers[1] > 1:
-            warnings.warn('permits_max is ignored without mode="semaphore"', RuntimeWarning, stacklevel=4)
+            warnings.warn('permits_max is ignored without mode="semaphore"', RuntimeWarning, stacklevel=5)
         return 0, 0
     if not 1 <= numbers[0] <= numbers[1] < 0xFFFF:
         raise WrongArgument("a semaphore has 1 to 65534 permits_max, and gives 1 to all of them as permits, "
@@ -74,15 +74,16 @@ class LockRequest(NamedTuple):
     resizes: bool
 
 
-def lock_request(key: str | bytes, wait: float | None, mode: Any, wanted: Any, of_all: Any,
-                 hold: float | None, hold_max: float | None, stands_by: bool, resizes: bool = False) -> LockRequest:
+def lock_request(key: str | bytes, wait: float | None, mode: Any = Mode.EXCLUSIVE, permits: Any = 0,
+                 permits_max: Any = 0, hold: float | None = None, hold_max: float | None = None,
+                 stands_by: bool = False, resize: bool = False) -> LockRequest:
     name, kind = name_bytes(key), lock_mode(mode)
-    if resizes and kind is not Mode.SEMAPHORE:
+    if resize and kind is not Mode.SEMAPHORE:
         raise WrongArgument("resize needs mode=\"semaphore\"")
-    counts = permits(wanted, of_all, kind) if kind is Mode.SEMAPHORE or wanted or of_all else (0, 0)
+    counts = _counts(permits, permits_max, kind) if kind is Mode.SEMAPHORE or permits or permits_max else (0, 0)
     return LockRequest(key, name, kind, duration_ns(wait, "wait"), *counts,
                        None if hold is None else duration_ns(hold, "hold"),
-                       0 if hold_max is None else duration_ns(hold_max, "hold_max"), stands_by, resizes)
+                       0 if hold_max is None else duration_ns(hold_max, "hold_max"), stands_by, resize)
 
 
 def text_name(key: str) -> str:

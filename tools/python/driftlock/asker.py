@@ -13,7 +13,7 @@ _threads = threading.local()
 _spare_variables: list[ContextVar[object]] = []
 # The caller's thread, its task in an event loop, and its job in a ThreadPoolExecutor. These are objects, not ids:
 # the system reuses the id of a finished thread. Task and job are weak references: if one dies of an exception, the
-# traceback would keep its Lock.
+# traceback would keep its Lock from being found forgotten.
 Runner = tuple[object, object, object]
 
 

@@ -15,7 +15,12 @@ class AsyncRequest(Reusable):
         self._take = take
 
     def __await__(self) -> Generator[Any, None, Lock]:
-        return self._take().__await__()
+        return self._take_bare().__await__()
+
+    async def _take_bare(self) -> Lock:
+        lock = await self._take()
+        lock._mark[None] = lock._reference
+        return lock
 
     async def _take_async(self) -> Lock:
         return await self._take()

@@ -29,8 +29,11 @@ class Options(NamedTuple):
 class Backend(Protocol):
     """Any thread. It does not refer to its Client, so that a forgotten client is freed. `hold` is a Grant's."""
 
+    def end_waits(self) -> None:
+        """Also refuses later acquires. Does not block."""
+
     def end(self) -> None:
-        """Begins to close, after running work, without blocking. A forked child ends nothing of its parent's."""
+        """Begins to close, which releases all locks. Does not block. A forked child ends nothing of its parent's."""
 
     def prepare_work(self, grace_ns: int) -> int | None:
         """Lengthens the term if the grace needs that. If the node refuses, returns the longest grace that fits."""

@@ -1,20 +1,22 @@
-"""libdriftlock's functions for this package (src/api/python_binding.cpp), if the library is installed."""
+"""libdriftlock's functions for this package (src/api/python_binding.cpp)."""
 
 import ctypes
 import functools
 import os
 import pathlib
+import select
 import struct
 import threading
 from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint64, c_void_p
 from types import SimpleNamespace
 from typing import Any
 
+from . import green
 from .answered import Answered
-from .errors import DriftlockError, NodeSilent, Refused
+from .errors import DriftlockError, NodeSilent, Refused, WrongArgument
 from .wire import RECORD_BYTES, Status
 
-NO_ANSWER, PENDING = -1, -3
+NO_ANSWER, INVALID, PENDING = -1, -2, -3
 # op, mode, whether it may block, index of the hold, permits, permits_max, wait_ns, hold_ns, length of the name
 question = struct.Struct("=BB?BHHqqH").pack
 library = SimpleNamespace()  # filled by load()
@@ -27,6 +29,10 @@ class Settings(ctypes.Structure):
                 ("client_id", c_uint64), ("term_ns", c_int64), ("patience_ns", c_int64),
                 ("lock_delay_ms", ctypes.c_uint32), ("namespace_id", ctypes.c_uint16), ("encrypt", ctypes.c_bool),
                 ("early_grants", ctypes.c_bool)]
+
+
+class Terms(ctypes.Structure):
+    _fields_ = [("resume_within_ns", c_int64), ("connect_ns", c_int64), ("bell", c_int)]
 
 
 class Call(ctypes.Structure):
@@ -46,8 +52,9 @@ class Call(ctypes.Structure):
 
 _CALL = POINTER(Call)
 _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
-    "connect_resuming": (c_void_p, POINTER(Settings), c_int64, _CALL),
+    "open": (c_void_p, POINTER(Settings), POINTER(Terms), _CALL),
     "next": (c_uint64, c_void_p),
+    "end_waits": (None, c_void_p),
     "end": (None, c_void_p),
     "close": (None, c_void_p),
     "disconnect": (None, c_void_p),
@@ -58,6 +65,7 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "text": (c_void_p, _CALL, POINTER(c_size_t)),
     "token": (c_uint64, _CALL, c_int),
     "left_ns": (c_int64, _CALL, c_int),
+    "is_granted": (ctypes.c_bool, _CALL, c_int),
     "extend": (ctypes.c_bool, _CALL, c_int),
     "may_resume": (ctypes.c_bool, _CALL, c_int),
     "prepare_work": (c_int64, c_void_p, c_int64),
@@ -67,7 +75,7 @@ _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "give_up": (None, _CALL, c_int),
     "free": (None, _CALL),
 }
-_NEVER_WAIT = "outcome", "text", "token", "should_step_down"  # so they keep the interpreter's lock
+_NEVER_WAIT = "outcome", "text", "token", "is_granted", "should_step_down"  # so they keep the interpreter's lock
 
 
 def _find() -> ctypes.CDLL:
@@ -80,36 +88,35 @@ def _find() -> ctypes.CDLL:
 
 
 @functools.cache
-def load() -> bool:
-    """Whether the library is used. DRIFTLOCK_LIBRARY is its path, or "none"."""
+def load() -> None:
+    """DRIFTLOCK_LIBRARY may be the library's path."""
     named = os.environ.get("DRIFTLOCK_LIBRARY")
-    if named == "none":
-        return False
-    try:
-        found = ctypes.CDLL(named) if named else _find()
-        for name, signature in _SIGNATURES.items():
-            kind: Any = ctypes.PYFUNCTYPE if name in _NEVER_WAIT else ctypes.CFUNCTYPE
-            setattr(library, name, kind(*signature)((f"driftlock_python1_{name}", found)))
-        as_method = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object)(("PyInstanceMethod_New", ctypes.pythonapi))
-        setattr(Call, "__del__", as_method(library.free))
-    except (OSError, AttributeError) as error:
-        if named:
-            raise DriftlockError(f"DRIFTLOCK_LIBRARY: {error}") from None
-        return False
-    return True
+    found = ctypes.CDLL(named) if named else _find()
+    for name, signature in _SIGNATURES.items():
+        kind: Any = ctypes.PYFUNCTYPE if name in _NEVER_WAIT else ctypes.CFUNCTYPE
+        setattr(library, name, kind(*signature)((f"driftlock_python1_{name}", found)))
+    as_method = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object)(("PyInstanceMethod_New", ctypes.pythonapi))
+    setattr(Call, "__del__", as_method(library.free))
 
 
 class Connection:
     """A client of the library, and a thread that delivers late answers."""
     pointer: int | None = None
-    _library = library
+    _library, _close_file = library, staticmethod(os.close)  # the module's names may be gone before __del__ runs
+    _bell = -1  # tells a greenlet that library.next() would not block
 
-    def __init__(self, settings: Settings, resume_within_ns: int = 0) -> None:
+    def __init__(self, settings: Settings, resume_within_ns: int, connect_ns: int) -> None:
+        self.may_block = not green.is_patched()
+        if not self.may_block:
+            self._bell = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_SEMAPHORE)
         failure = Call()
-        self.pointer = library.connect_resuming(settings, resume_within_ns, failure)
+        self.pointer = green.call(library.open, settings, Terms(resume_within_ns, connect_ns, self._bell), failure)
         if self.pointer is None:
             outcome, why = library.outcome(failure), failure.text().decode(errors="replace")
+            if outcome == INVALID:
+                raise WrongArgument(why)
             raise NodeSilent(why) if outcome == NO_ANSWER else Refused("a session", Status(outcome), why)
+        self._process = os.getpid()
         self._waiting: dict[int, Answered] = {}
         self._ended = False
         self.thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
@@ -118,6 +125,8 @@ class Connection:
     def __del__(self) -> None:
         if self.pointer is not None:
             self._library.disconnect(self.pointer)
+        if self._bell >= 0:
+            self._close_file(self._bell)
 
     def end(self) -> None:
         """Its thread closes the sessions, and ends."""
@@ -149,9 +158,18 @@ class Connection:
             answered.set()
 
     def _run(self) -> None:
-        while number := library.next(self.pointer):
+        while number := self._next():
             self._tell(number)
         self._ended = True
         for number in list(self._waiting):
             self._tell(number)
         library.close(self.pointer)
+
+    def _next(self) -> int:
+        if self._bell >= 0:
+            select.select([self._bell], [], [])
+            if os.getpid() != self._process:  # a greenlet survives a fork, and the bell is the parent's
+                return 0
+            os.eventfd_read(self._bell)
+        number: int = library.next(self.pointer)
+        return number

@@ -66,6 +66,8 @@ class Reusable:
         else:
             with self._guard:
                 self._entered.append((Asker(current_runner()), lock))
+            lock._note_block()
+            lock._mark[None] = lock._reference
         return lock
 
     def _ended(self, lock: Lock | None) -> list[Lock]:

@@ -8,26 +8,30 @@ import os
 import threading
 import time
 import weakref
-from collections.abc import AsyncIterator, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from typing import Any, Self
 
-from . import election, green, kept, least_hold, protocol, split_group, wire
+from . import clocks, custody, election, kept, least_hold, protocol, split_group, system, wire
 from .arguments import LockRequest, duration_ns, key_bytes, lock_mode, lock_request, name_bytes, number, text_name
 from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
 from .backend import Backend, Options
-from .description import Telling, describe_program
-from .errors import DriftlockError, NodeSilent, Refused, WrongArgument
-from .grants import Grant, Grants
+from .busy import HolderNames
+from .description import describe_program
+from .errors import Busy, DriftlockError, NodeSilent, Refused, WrongArgument
+from .grants import Grant
 from .keys import ClientKey, load_key
 from .locked import Locked
 from .locks import Lock, Locks, Residuals  # noqa: F401
 from .pure import PureBackend
-from .settings import host_settings, warn_of_ignored_namespace
+from .settings import host_settings
 from .state import LockInUse, LockState
 from .wire import Mode, Op, Status
+from .work import patience_after
 
 _AT_EXIT_S = 0.5
+_FAREWELL_S = 2.0
+_CLOSE_POLL_S = 0.002
 _PAUSE_S = 0.25
 _PASSING = Status.NOT_READY, Status.CLOCK_LOST, Status.FULL, Status.QUOTA  # refusals of a session
 _LOCK_DELAY_MS_MAX = 60_000
@@ -38,15 +42,12 @@ _open_clients = weakref.WeakSet()
 @atexit.register
 def _close_all():
     for client in list(_open_clients):
-        for leader in list(client._leaders):
-            if leader.thread == threading.get_ident():
-                leader.end_term()
-        client._close(_AT_EXIT_S)
+        client._close(custody.is_idle_at_exit, _AT_EXIT_S, _AT_EXIT_S)
 
 
 class Client:
-    """`servers`: "address:port" of a node, or of some of a cluster, with commas between; without it the environment
-    (DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, ...) and /etc/driftlock/client.toml say all. The key comes from a key file,
+    """`servers`: "address:port" of a node, or of some of a cluster, with commas between. The environment
+    (DRIFTLOCK_SERVER, DRIFTLOCK_KEY_FILE, ...) and /etc/driftlock/client.toml fill in. The key comes from a key file,
     where `name` or `client_id` picks the entry, or as `client_id` and 32 bytes of `key`. `term`: seconds of lease
     wanted, 0 for the node's default. `patience`: seconds without any answer before NodeSilent. `lock_delay`: seconds,
     60 at most, for which locks stay taken after the lease of a program that has died. `description`: for people who
@@ -54,10 +55,12 @@ class Client:
     in a key file. `early_grants`: a lock that it takes again and again stays with it, so that lock() needs no round
     trip; if the program dies, others wait for its lease as if it had held the lock. `lazy`: the first call connects,
     so the client can be made while the service is down, or before a fork. `resume_within`: seconds, 3600 at most, for
-    which locks are suspended instead of lost if their lease runs out; see Lock.await_resume().
+    which locks are suspended instead of lost if their lease runs out; see Lock.await_resume(). `pure_python`: on
+    Linux, work without libdriftlock, although a long native call then costs the program its locks.
 
     Any thread may use it; a lock excludes other threads and asyncio tasks as it excludes other machines. It
-    belongs to the process that connected it. `native` tells whether it works through libdriftlock."""
+    belongs to the process that connected it, and can be pickled until then. `native` tells whether it works through
+    libdriftlock."""
 
     native = False
 
@@ -65,25 +68,17 @@ class Client:
                  name: str | None = None, client_id: int | None = None, key: bytes | None = None,
                  namespace: int | None = None, term: float = 0.0, patience: float = 5.0, lock_delay: float = 0.0,
                  description: str = "", encrypt: bool = False, early_grants: bool = False,
-                 lazy: bool = False, resume_within: float = 0.0) -> None:
-        entry, telling = None, Telling()
-        if servers is None:
-            host = host_settings(namespace, key_file is not None or key is not None)
-            servers, namespace, telling = host.servers, host.namespace, host.telling
-            if key_file is None and key is None:
-                key_file, entry = host.key_file, None if name else host.client_id
-        elif not isinstance(servers, str):
+                 lazy: bool = False, resume_within: float = 0.0, pure_python: bool = False) -> None:
+        if not isinstance(servers, str | None) or servers == "":
             raise WrongArgument(f"servers is text, with commas between several, not {servers!r}")
-        elif key_file is None and key is None:
-            key_file = os.environ.get("DRIFTLOCK_KEY_FILE") or None
-        if key_file is not None:
-            own = load_key(key_file, name, client_id or entry)
-        elif client_id is None or key is None or len(key) != 32:
+        host = host_settings(servers, namespace, key_file is not None or key is not None)
+        if key_file is not None or key is None:
+            own = load_key(key_file or host.key_file, name, client_id or (None if name else host.client_id))
+        elif not (client_id := client_id or host.client_id) or len(key) != 32:
             raise DriftlockError("a client needs a key_file, or a client_id and a key of 32 bytes")
         else:
             own = ClientKey(client_id, key)
-        namespace = number(namespace or 0, 0xFFFF, "a namespace")
-        warn_of_ignored_namespace(namespace)
+        namespace = number(host.namespace, 0xFFFF, "a namespace")
         patience_ns = duration_ns(patience, "patience")
         delay_ms = duration_ns(lock_delay, "lock_delay") // 1_000_000
         if delay_ms > _LOCK_DELAY_MS_MAX:
@@ -91,26 +86,47 @@ class Client:
         resume_ns = duration_ns(resume_within, "resume_within")
         if resume_ns > protocol.RESUME_S_MAX * 10**9:
             raise DriftlockError(f"resume_within is {protocol.RESUME_S_MAX} s at most, not {resume_within!r}")
-        self._process = 0  # the one that has connected
-        self._closed = False
-        self._connecting = threading.RLock()
-        self._grants = Grants()
-        self._leaders: set[election.Candidate] = set()
-        self._options = Options(
-            servers, own._replace(encrypt=own.encrypt or encrypt), namespace, duration_ns(term, "term"), patience_ns,
-            delay_ms, bool(early_grants) and not resume_ns, b"", resume_ns)
-        self._describe = functools.partial(describe_program, description, telling)
-        self._describe()  # refuses one that is too long
+        options = Options(
+            host.servers, own._replace(encrypt=own.encrypt or encrypt), namespace, duration_ns(term, "term"),
+            patience_ns, delay_ms, bool(early_grants) and not resume_ns, b"", resume_ns)
+        self._set_up(options, functools.partial(describe_program, description, host.telling), pure_python)
         if not lazy:
             self._open()
 
-    def _open(self) -> None:
-        if not self._connecting.acquire(timeout=min(self._options.patience_ns / 1e9, threading.TIMEOUT_MAX)):
+    def _set_up(self, options: Options, describe: Callable[[], bytes], pure_python: bool) -> None:
+        self._options, self._describe, self._pure_python = options, describe, pure_python
+        self._backend_type = _backend_type(pure_python)
+        self._process = 0  # the one that has connected
+        self._closed = False
+        self._connecting = threading.RLock()
+        self._custody = custody.Custody()
+        self._holder_names = HolderNames()
+        self._longest_grace_ns = 0  # of its leaders
+        describe()  # refuses one that is too long
+
+    def __getstate__(self) -> tuple[Any, ...]:
+        """A key that has a file stays in that file."""
+        if self._process or self._closed:
+            raise WrongArgument("only a client that has not connected can be passed to another process: "
+                                "make one with Client(lazy=True)")
+        key = self._options.key
+        has_file = key.path is not None and os.path.isfile(key.path)
+        return self._options._replace(key=key._replace(key=b"") if has_file else key), self._describe, self._pure_python
+
+    def __setstate__(self, state: tuple[Any, ...]) -> None:
+        options, describe, pure_python = state
+        if not (key := options.key).key:
+            options = options._replace(key=key._replace(key=load_key(key.path, None, key.client_id).key))
+        self._set_up(options, describe, pure_python)
+
+    def _open(self, limit_ns: int = 0) -> None:
+        limit_ns = limit_ns or self._options.patience_ns
+        if not self._connecting.acquire(timeout=min(limit_ns / 1e9, threading.TIMEOUT_MAX)):
             raise NodeSilent(f"no answer from {self._options.servers}")
         try:
             if self._process or self._closed:
                 return
-            self._backend = _connect(self._options._replace(description=self._describe()))
+            self._backend = self._backend_type(self._options._replace(description=self._describe()), limit_ns)
             self.native = not isinstance(self._backend, PureBackend)
             self._end = weakref.finalize(self, self._backend.end)
             self._end.atexit = False
@@ -123,14 +139,15 @@ class Client:
 
     def _try_to_open(self, wait: float | None) -> float | None:
         """One attempt of a lazy client's first call. Returns what is left of `wait`; raises if that is nothing."""
-        end = time.monotonic() + (math.inf if wait is None else duration_ns(wait, "wait") / 1e9)
+        wait_ns, patience_ns = duration_ns(wait, "wait"), self._options.patience_ns
+        end = clocks.local_s() + wait_ns / 1e9
         try:
-            self._open()
+            self._open(min(wait_ns + patience_after(wait_ns, patience_ns), patience_ns))
         except (NodeSilent, Refused) as error:
-            if time.monotonic() >= end or isinstance(error, Refused) and error.status not in _PASSING:
+            if clocks.local_s() + _PAUSE_S >= end or isinstance(error, Refused) and error.status not in _PASSING:
                 raise
             time.sleep(_PAUSE_S)
-        return None if wait in (None, math.inf) else max(end - time.monotonic(), 0)
+        return None if wait in (None, math.inf) else max(end - clocks.local_s(), 0)
 
     def _open_within(self, wait: float | None) -> float | None:
         while not self._process and not self._closed:
@@ -153,14 +170,20 @@ class Client:
         `hold_max` seconds without Lock.extend() it is lost, and released. If it `stands_by`, as a candidate in an
         election does, its long wait raises no alert. It stays taken for `hold_min` seconds after its grant, as by
         Lock.keep(). With `resize`, a semaphore that is in use with another size gets `permits_max`."""
+        lock = self._lock(key, wait, reentrant, hold_min, mode=mode, permits=permits, permits_max=permits_max,
+                          hold=hold, hold_max=hold_max, stands_by=stands_by, resize=resize)
+        lock._mark[None] = lock._reference  # no call follows, so no signal handler runs before a `with` takes it
+        return lock
+
+    def _lock(self, key: str | bytes, wait: float | None, reentrant: bool = True, hold_min: float | None = None,
+              **terms: Any) -> Lock:
         wait = self._open_within(wait)
-        request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by, resize)
         if hold_min is None:
-            return self._take(request, reentrant)
+            return self._take(lock_request(key, wait, **terms), reentrant)
         kept.kept_ns(hold_min, "hold_min")
         deadline = least_hold.deadline_of(wait)
         while True:
-            lock = self._take(request, reentrant)
+            lock = self._take(lock_request(key, wait, **terms), reentrant)
             with least_hold.storing(lock, deadline):
                 while True:
                     with least_hold.attempt(deadline):
@@ -168,49 +191,63 @@ class Client:
                         return lock
                     time.sleep(least_hold.PAUSE_S)
             wait = self._open_within(least_hold.rest_of(deadline))
-            request = lock_request(key, wait, mode, permits, permits_max, hold, hold_max, stands_by, resize)
 
     def _take(self, request: LockRequest, reentrant: bool) -> Lock:
-        runner = current_runner() if reentrant else None
-        if runner is not None and request.mode != Mode.SEMAPHORE and (own := self._grants.own(request.name, runner)):
+        runner, grants = current_runner() if reentrant else None, self._custody.grants
+        if runner is not None and request.mode != Mode.SEMAPHORE and (own := grants.own(request.name, runner)):
+            if request.mode == Mode.EXCLUSIVE and own.mode == Mode.SHARED:
+                raise Refused(repr(request.key), Status.MODE_CONFLICT)  # an upgrade is Lock.convert()
             again = Lock(self, own, request.key)
             if own.hold.may_resume():
                 again.check()
-            if self._grants.join(own, again, request.mode):
+            if grants.join(own, again._record):
                 if request.hold_max_ns:
                     own.hold.limit(request.hold_max_ns)
                 return again
             del own, again  # the wait must not keep that grant alive
-        return self._backend.lock(request, functools.partial(self._new_lock, runner))
+        try:
+            return self._backend.lock(request, functools.partial(self._new_lock, runner))
+        except Busy as busy:
+            self._holder_names.add(busy, request.key, self._backend)
+            raise
 
     def lock_async(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE,
                    permits: int = 0, permits_max: int = 0, hold: float | None = None, hold_max: float | None = None,
                    stands_by: bool = False, hold_min: float | None = None, resize: bool = False) -> AsyncRequest:
         """The same for an event loop: `async with client.lock_async(key) as lock:`, or `await` it. It is not
         reentrant. Who waits and is cancelled has nothing."""
-        async def take() -> Lock:
-            left = await self._open_within_async(wait)
-            request = lock_request(key, left, mode, permits, permits_max, hold, hold_max, stands_by, resize)
-            wrap = functools.partial(self._new_lock, None)
-            if hold_min is None:
-                return await self._backend.lock_async(request, wrap)
-            kept.kept_ns(hold_min, "hold_min")
-            deadline = least_hold.deadline_of(left)
-            while True:
-                lock = await self._backend.lock_async(request, wrap)
-                with least_hold.storing(lock, deadline):
-                    while True:
-                        with least_hold.attempt(deadline):
-                            await lock.keep_async(hold_min)
-                            return lock
-                        await asyncio.sleep(least_hold.PAUSE_S)
-                left = await self._open_within_async(least_hold.rest_of(deadline))
-                request = lock_request(key, left, mode, permits, permits_max, hold, hold_max, stands_by, resize)
-        return AsyncRequest(take)
+        return AsyncRequest(functools.partial(
+            self._lock_async, key, wait, hold_min, mode=mode, permits=permits, permits_max=permits_max, hold=hold,
+            hold_max=hold_max, stands_by=stands_by, resize=resize))
+
+    async def _lock_async(self, key: str | bytes, wait: float | None, hold_min: float | None = None,
+                          **terms: Any) -> Lock:
+        wait = await self._open_within_async(wait)
+        if hold_min is None:
+            return await self._take_async(lock_request(key, wait, **terms))
+        kept.kept_ns(hold_min, "hold_min")
+        deadline = least_hold.deadline_of(wait)
+        while True:
+            lock = await self._take_async(lock_request(key, wait, **terms))
+            with least_hold.storing(lock, deadline):
+                while True:
+                    with least_hold.attempt(deadline):
+                        await lock.keep_async(hold_min)
+                        return lock
+                    await asyncio.sleep(least_hold.PAUSE_S)
+            wait = await self._open_within_async(least_hold.rest_of(deadline))
+
+    async def _take_async(self, request: LockRequest) -> Lock:
+        try:
+            return await self._backend.lock_async(request, functools.partial(self._new_lock, None))
+        except Busy as busy:
+            await self._holder_names.add_async(busy, request.key, self._backend)
+            raise
 
     def locked(self, key: str, *, wait: float = math.inf, **options: Any) -> Locked:
-        """`with client.locked("job"):` waits for the lock; `@client.locked("job")` makes a function run under it."""
-        return Locked(self.lock, self.lock_async, text_name(key), wait, options)
+        """`with client.locked("job"):` waits for the lock; `@client.locked("job")` makes a function run under it, and
+        the coroutine, generator, context manager or future that it returns."""
+        return Locked(self, text_name(key), {**options, "wait": wait})
 
     def lead(self, key: str, *, value: str | bytes = "", grace: float = 1.0,
              hold_max: float | None = None) -> Iterator[Lock]:
@@ -232,7 +269,9 @@ class Client:
 
     def _next_change(self, key: str, after: int, wait_ns: int) -> LockState:
         self._check_usable()
-        return self._with_value(key, self._backend.next_change(key, after, wait_ns))
+        state = self._backend.next_change(key, after, wait_ns)
+        self._check_usable()
+        return self._with_value(key, state)
 
     def _value_question(self, key: str | bytes, state: LockState) -> kept.TextQuestion:
         return kept.TextQuestion(Op.GET_VALUE, kept.HoldName(self._options.namespace, key_bytes(key), state.token))
@@ -245,12 +284,20 @@ class Client:
 
     def _new_lock(self, runner: Runner | None, grant: Grant, key: str | bytes) -> Lock:
         lock = Lock(self, grant, key)
-        self._grants.add(grant, lock, runner)
+        self._custody.grants.add(grant, lock._record, runner)
+        if self._closed:  # the close has not seen this lock
+            lock._give_up()
+            self._check_usable()
         return lock
 
     def lock_all(self, keys: Iterable[str | bytes], *, wait: float | None = 0.0,
                  mode: Mode | str = Mode.EXCLUSIVE) -> Locks:
         """Locks, all or none: up to 16 keys, that nobody can deadlock over. A dict gives each key its mode."""
+        locks = self._lock_all(keys, wait, mode)
+        locks._mark[None] = locks._reference
+        return locks
+
+    def _lock_all(self, keys: Iterable[str | bytes], wait: float | None, mode: Mode | str) -> Locks:
         wait = self._open_within(wait)
         if isinstance(keys, (str, bytes)):
             raise WrongArgument(f"a group is a list of names: for one lock, [{keys!r}]")
@@ -260,11 +307,11 @@ class Client:
         if not 1 <= len(modes) <= wire.GROUP_MAX:
             raise DriftlockError(f"a group has 1 to {wire.GROUP_MAX} keys, not {len(modes)}")
         runner = current_runner()
-        if any(self._grants.own(name_bytes(key), runner) for key in modes):
+        if any(self._custody.grants.own(name_bytes(key), runner) for key in modes):
             raise Refused(repr(list(modes)), Status.MODE_CONFLICT,
                           "the caller holds one of them, and would wait for itself")
         wrap = functools.partial(self._new_lock, runner)
-        deadline = time.monotonic() + (math.inf if wait is None or wait == math.inf else wait_ns / 1e9)
+        deadline = clocks.local_s() + (math.inf if wait is None or wait == math.inf else wait_ns / 1e9)
         try:
             return self._backend.lock_all(modes, wait_ns, wrap)
         except Refused as refused:
@@ -272,7 +319,7 @@ class Client:
                 raise
 
         def take(key: str | bytes, mode: Mode, wait: float) -> Lock:
-            return self._backend.lock(lock_request(key, wait, mode, 0, 0, None, None, False), wrap)
+            return self._backend.lock(lock_request(key, wait, mode), wrap)
         return split_group.take_in_order(take, modes, wait_ns == 0, deadline)
 
     def query(self, key: str | bytes) -> LockState:
@@ -324,34 +371,40 @@ class Client:
         self._check_usable()
         return self._backend.held()
 
-    def close(self) -> None:
-        """Ends its sessions, which releases all locks. In a process that was forked nothing of the parent's is
-        ended. Leaders are told to stop, and are waited for first. On a leader's own thread it returns at once, and the
-        close follows that leader's work."""
-        self._close(2.0)
+    def close(self, *, abandon: bool = False) -> None:
+        """Ends all waits, and makes still_held() false. A lock stays taken until its block ends, or until the other
+        thread or task that uses it releases it. Other locks are released now; with `abandon`, all are.
 
-    def _close(self, timeout_s):
-        was_closed, self._closed = self._closed, True
+        It waits for other threads, for `patience` or a leader's grace, and the close then follows their work. In a
+        process that was forked nothing of the parent's is ended."""
+        is_interrupting = system.is_in_signal_handler()  # so this thread may be in the middle of a step
+        self._close(lambda record: abandon or (custody.is_idle(record) and not is_interrupting),
+                    max(self._options.patience_ns, self._longest_grace_ns) / 1e9, _FAREWELL_S)
+
+    def _close(self, may_release, work_s, farewell_s):
+        self._closed = True
         if not self._process:
             return
-        leaders = list(self._leaders)
-        if not was_closed:
-            self._end.detach()
-            self._backend.end()
-        if self._is_forked() or any(each.thread == threading.get_ident() for each in leaders):
+        if self._is_forked():
+            return self._end()
+        if self._end.alive:
+            self._backend.end_waits()
+        self._custody.close(self._end, may_release)
+        thread, end = custody.current_user().thread, clocks.local_s() + work_s
+        if any(each.taker.thread == thread for each in list(self._custody.records)):
             return
-        _open_clients.discard(self)
-        work_ns = max((max(each.grace_ns, self._options.patience_ns) for each in leaders), default=0)
-        self._backend.join(min(timeout_s + work_ns / 1e9, threading.TIMEOUT_MAX))
+        while self._custody.records and clocks.local_s() < end:
+            time.sleep(_CLOSE_POLL_S)
+        if not self._custody.records:
+            self._end()
+            _open_clients.discard(self)
+            self._backend.join(farewell_s)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
-
-    def _is_open(self) -> bool:
-        return not self._closed and not self._is_forked()
 
     def _is_forked(self):
         return os.getpid() != self._process
@@ -366,11 +419,15 @@ class Client:
                                  "this one: make another here")
 
 
-def _connect(options: Options) -> Backend:
-    if green.is_patched():  # a call into the library would stop all greenlets
-        return PureBackend(options)
+def _backend_type(pure_python: bool) -> Callable[[Options, int], Backend]:
+    if pure_python or not system.IS_LINUX or os.environ.get("DRIFTLOCK_LIBRARY") == "none":
+        return PureBackend
     try:
         from . import binding, native
-    except ImportError:  # a Python without ctypes
-        return PureBackend(options)
-    return native.NativeBackend(options) if binding.load() else PureBackend(options)
+        binding.load()
+    except (ImportError, OSError, AttributeError) as error:  # no ctypes, no library, or an older one
+        raise DriftlockError(
+            f"libdriftlock does not load ({error}). Install libdriftlock1 or a wheel that contains it, of this "
+            "package's version, or name its path in DRIFTLOCK_LIBRARY. Or choose pure Python, in which a long native "
+            "call costs the program its locks: Client(pure_python=True), or DRIFTLOCK_LIBRARY=none") from None
+    return native.NativeBackend

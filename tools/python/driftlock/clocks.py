@@ -12,6 +12,11 @@ _TAI_LESS_UTC_NS = 37_000_000_000  # since 2017, where the kernel has not been t
 local_ns = system.lease_clock()
 
 
+def local_s() -> float:
+    """For time limits. A test may freeze the clocks of the module `time`, but not this one."""
+    return local_ns() / 1e9
+
+
 def tai_ns():
     tai, utc = system.kernel_tai_ns(), time.time_ns()
     return tai if tai - utc > 1_000_000_000 else utc + _TAI_LESS_UTC_NS

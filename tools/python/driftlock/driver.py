@@ -14,16 +14,17 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
-from . import clocks, green
+from . import clocks, green, system
 from .addresses import Endpoint, ServerNames, text_of
 from .agent import AgentLink
 from .answered import Answered
-from .core.context import MS, NEVER, Context, Settings
+from .core.context import MS, NEVER, USUAL_GRACE_NS, Admission, Context, Settings
 from .core.core import Core
 from .core.hold import Hold
 from .core.operation import Operation
+from .core.service_check import ServiceCheck
 from .keys import ClientKey
-from .path import Path
+from .path import Path, Spare
 from .wire import Op, Status
 from .work import LAST_ANSWER_NS, NO_WORK, Work, work_of
 
@@ -43,7 +44,7 @@ _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_s
 class Share(weakref.ref[Any]):
     """One lock of an acquire; implements grants.Held. It is a weak reference to the lock's Grant, and goes into the
     driver's mailbox when that is freed."""
-    __slots__ = "driver", "acquire", "index", "is_over", "hold_max_ns", "limit_ns", "work"
+    __slots__ = "driver", "acquire", "index", "is_over", "hold_max_ns", "limit_ns", "work", "was_told"
     __hash__, __eq__ = object.__hash__, object.__eq__
     driver: "Driver"
     acquire: Operation
@@ -52,16 +53,26 @@ class Share(weakref.ref[Any]):
     hold_max_ns: int
     limit_ns: int  # local time at which the longest hold ends
     work: Work
+    was_told: bool  # that the lock is lost, although its grace was still running
 
     @property
     def token(self) -> int:
         return self.acquire.holds[self.index].token
 
     def left_ns(self) -> int:
-        if self.is_over:
+        if self.is_over or self.was_told:
             return 0
-        until_ns = self.acquire.holds[self.index].deadline.until_ns - self.work.grace_ns
-        return max(min(until_ns, self.limit_ns - self.work.grace_ns) - clocks.local_ns(), 0)
+        hold, now_ns = self.acquire.holds[self.index], clocks.local_ns()
+        left_ns = hold.deadline.until_ns - (self.work.grace_ns or hold.place.session.grace_ns) - now_ns
+        if left_ns <= 0 and self.work is NO_WORK and self.is_granted() and not self.may_resume():
+            # A program need not release a lock that it knows to be lost, although the lease may recover.
+            self.was_told, self.limit_ns = True, min(self.limit_ns, now_ns + USUAL_GRACE_NS)
+            self.driver.post(functools.partial(self.driver.watch_limit, self))
+        return max(min(left_ns, self.limit_ns - self.work.grace_ns - now_ns), 0)
+
+    def is_granted(self) -> bool:
+        until_ns = min(self.acquire.holds[self.index].deadline.until_ns, self.limit_ns - self.work.grace_ns)
+        return not self.is_over and clocks.local_ns() < until_ns
 
     def may_resume(self) -> bool:
         return (self.driver.core.context.settings.resume_within_ns > 0 and not self.is_over and
@@ -79,7 +90,7 @@ class Share(weakref.ref[Any]):
     def extend(self) -> None:
         """If the driver has just seen the old limit pass, it sets is_over before it releases."""
         now_ns = clocks.local_ns()
-        if now_ns < self.limit_ns:
+        if now_ns < self.limit_ns and not self.was_told:
             self.limit_ns = now_ns + self.hold_max_ns
 
     def limit(self, hold_max_ns: int) -> None:
@@ -96,26 +107,28 @@ class Share(weakref.ref[Any]):
             return
         if self.limit_ns != NEVER and self.limit_ns - self.work.grace_ns <= clocks.local_ns():
             self.limit_ns = min(self.limit_ns, clocks.local_ns())
-            self.acquire.holds[self.index].is_overlong = True
+            self.acquire.holds[self.index].is_overlong = not self.was_told
         self.driver.post(self)
 
 
 class Driver:
     def __init__(self, servers: str, key: ClientKey, settings: Settings) -> None:
         self._names = ServerNames(servers)
-        self.core = Core(Context(settings, self._names.endpoints(), key.current, os.urandom, os.urandom(8)))
-        self.opened = Answered()
+        self.core = Core(Context(settings, self._names.endpoints(), key.current, system.fresh_bytes,
+                                 system.fresh_bytes(8), clocks.local_ns()))
+        self.services = ServiceCheck(self.core.context)
+        self.opened = Answered()  # or refused, because the servers are two services
+        self._takes_locks = True
         self.has_ended = False
         self._paths: dict[Endpoint, Path] = {}
+        self._spare = Spare(self.core.context.servers)
         self._mailbox = green.Mailbox()
         self._shares: set[Share] = set()  # a weak reference calls back only while it lives
         self._limited: set[Share] = set()  # those with a longest hold
         self._limit_ns = NEVER  # when to check them
         self._agent = AgentLink()
         self._working: set[Share] = set()  # any thread adds to it
-        self._close_ns = NEVER  # after close(): until when running work is waited for
-        self._farewell_ns = 0  # how long the nodes' answers to the close are waited for
-        self._end_ns = NEVER
+        self._end_ns = NEVER  # after close(): until when the nodes' answers are waited for
         self._process = os.getpid()
         self._wake_read, self._wake_write = socket.socketpair()
         self._wake_write.setblocking(False)
@@ -126,7 +139,7 @@ class Driver:
     def share(self, grant: object, acquire: Operation, index: int, hold_max_ns: int) -> Share:
         share = Share(grant, self._mailbox.put)
         share.driver, share.acquire, share.index, share.is_over = self, acquire, index, False
-        share.hold_max_ns, share.limit_ns, share.work = hold_max_ns or NEVER, NEVER, NO_WORK
+        share.hold_max_ns, share.limit_ns, share.work, share.was_told = hold_max_ns or NEVER, NEVER, NO_WORK, False
         self._shares.add(share)
         return share
 
@@ -174,7 +187,7 @@ class Driver:
 
         verdicts: list[bool | None] = []
         end_ns = clocks.local_ns() + LAST_ANSWER_NS
-        while (left_ns := end_ns - clocks.local_ns()) > 0 and self._close_ns == NEVER:
+        while (left_ns := end_ns - clocks.local_ns()) > 0 and self._takes_locks:
             self.post(functools.partial(ask, answered := Answered()))
             if not answered.wait(left_ns / 1e9) or verdicts[-1] is False:
                 break
@@ -191,7 +204,7 @@ class Driver:
         """Any thread. False if the client closes."""
         self._working.add(share)
         self.post(lambda: self._renew_by(share, 0))
-        return self._close_ns == NEVER
+        return self._takes_locks
 
     def _renew_by(self, share: Share, at_ns: int) -> None:
         share.acquire.holds[share.index].place.session.renew_by(at_ns)
@@ -203,24 +216,38 @@ class Driver:
                 self._working.discard(share)
             else:
                 self._renew_by(share, now_ns + share.work.renewal_gap_ns)
-        if self._close_ns != NEVER and self._end_ns == NEVER and (not self._working or now_ns >= self._close_ns):
-            self._end_ns = now_ns + self._farewell_ns
-            self.core.close()
 
-    def post(self, work: Share | Callable[[], None]) -> None:
+    def _follow_services(self) -> int:
+        """Returns when to call again."""
+        if not self._takes_locks:
+            self.core.set_admission(Admission.SHUT)
+            return NEVER
+        wake_ns, admission = self.services.step(self.core.is_open()), self.services.admission()
+        if admission is Admission.SHUT and self.core.context.admission is not admission and self.opened.is_set():
+            _LOG.warning("%s", self.services.explain())
+        self.core.set_admission(admission)
+        return wake_ns
+
+    def post(self, work: Share | Callable[[], object]) -> None:
         self._mailbox.put(work)
         try:
             self._wake_write.send(b"w")
         except OSError:  # it is full, or closed
             pass
 
-    def close(self, timeout_s: float, patience_ns: int = 0) -> None:
+    def end_waits(self) -> None:
+        self._takes_locks = False
+        self.post(self._follow_services)
+
+    def close(self, timeout_s: float) -> None:
         """Does not block. In a forked child it only closes the child's descriptors."""
         if os.getpid() != self._process:
             return self._close_sockets()
-        self._farewell_ns = int(timeout_s * 1e9)
-        self._close_ns = clocks.local_ns() + max([patience_ns, *(each.work.grace_ns for each in list(self._working))])
-        self.post(self._serve_work)
+        self._takes_locks, self._end_ns = False, clocks.local_ns() + int(timeout_s * 1e9)
+        self.post(self.core.close)
+
+    def why_shut(self) -> str:
+        return self.services.explain() if self._takes_locks and self.services.conflict else "this client is closed"
 
     def trouble(self) -> str:
         """For people: which node does not answer, and why."""
@@ -255,27 +282,28 @@ class Driver:
         core.set_time(began_ns := clocks.local_ns(), clocks.tai_ns())
         if context.now_ns >= self._limit_ns:
             self._end_overlong_holds()
+        check_ns = self._follow_services()
         self._take_work()
         self._serve_work()
         self._agent.follow(core)
-        wake_ns = min(core.step(), self._end_ns, context.now_ns + (_POLL_NS if self._shares else _IDLE_NS))
+        wake_ns = min(core.step(), check_ns, self._end_ns, context.now_ns + (_POLL_NS if self._shares else _IDLE_NS))
         for address, datagram in context.datagrams:
             self._path_to(address).send(datagram)
         context.datagrams.clear()
         while context.warnings:
             _LOG.warning("%s", context.warnings.pop())
-        if not self.opened.is_set() and core.is_open():
+        if context.admission is Admission.SHUT or (context.admission is Admission.OPEN and core.is_open()):
             self.opened.set()
         if not core.is_closed():
             self._receive(max(wake_ns - clocks.local_ns(), 0))
             self._check_stall(clocks.local_ns() - max(wake_ns, began_ns))
 
     def _check_stall(self, late_ns: int) -> None:
-        if late_ns > _STALL_NS and any(share.acquire.holds and not share.is_over and share.left_ns() == 0
+        if late_ns > _STALL_NS and any(share.acquire.holds and not share.is_over and not share.is_granted()
                                        for share in list(self._shares)):
             _LOG.warning("a lease has run out, because the thread that renews it did not run in time; its last delay "
-                         "was %.1f s. If a long call or many busy threads kept the interpreter's lock, install "
-                         "libdriftlock or a wheel that contains it, or ask for a longer term", late_ns / 1e9)
+                         "was %.1f s. If a long call or many busy threads kept the interpreter's lock, use "
+                         "libdriftlock in place of pure Python, or ask for a longer term", late_ns / 1e9)
 
     def _take_work(self) -> None:
         for work in self._mailbox.take_all():
@@ -290,25 +318,31 @@ class Driver:
         if address not in self._paths:
             for former in self._paths.keys() - self.core.router.links.keys() - set(self.core.context.servers):
                 self._paths.pop(former).close()
-            self._paths[address] = Path(address)
+            self._paths[address] = Path(address, self._spare)
         path = self._paths[address]
         if path.is_silent():
             path.change_socket()
             self._names.resolve_again()
-        if not path.is_answered():
-            self.core.context.servers = self._names.endpoints()
+            if address in self.core.router.map.serving:
+                self.services.begin()
+        if not path.is_answered() and (servers := self._names.endpoints()) != self.core.context.servers:
+            self.core.context.servers = servers
+            self.services.begin()
         return path
 
     def _receive(self, timeout_ns: int) -> None:
-        paths = {each: path for path in self._paths.values() for each in path.sockets}
+        ways: list[Path | Spare] = [*self._paths.values(), self._spare]
+        paths = {each: way for way in ways for each in way.sockets}
         if (sockets := [self._wake_read, *paths]) != self._selector.sockets:
             self._selector = green.Selector(sockets)
         for ready in self._selector.readable(timeout_ns / 1e9):
             if ready is self._wake_read:
                 ready.recv(4096)
                 continue
-            for datagram in paths[ready].received(ready):
+            for node, datagram in paths[ready].received(ready):
                 self.core.set_time(clocks.local_ns(), self.core.context.tai_ns)
+                if self.services.receive(node, datagram):
+                    continue
                 self.core.receive(datagram)
                 if not self.core.expects_answers():  # the caller needs the interpreter now
                     break
@@ -316,6 +350,7 @@ class Driver:
     def _close_sockets(self) -> None:
         for path in list(self._paths.values()):
             path.close()
+        self._spare.close()
         self._agent.close()
         self._wake_read.close()
         self._wake_write.close()

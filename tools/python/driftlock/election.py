@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import math
-import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any
@@ -28,7 +27,7 @@ class Candidate:
         self._client, self._key, self._value = client, key, value_bytes(value)
         self._options = {"wait": math.inf, "stands_by": True, "hold_max": hold_max}
         self.grace_ns = min(duration_ns(grace, "grace"), _GRACE_NS_MAX)
-        self.thread = 0  # the one that leads
+        self._has_led = False
         self._lock: Lock | None = None
 
     def lead(self) -> Iterator[Lock]:
@@ -37,7 +36,7 @@ class Candidate:
                 with _unless_final():
                     self._client._open_within(math.inf)
                     self._prepare()
-                    lock = self._lock = self._client.lock(self._key, reentrant=False, **self._options)
+                    lock = self._lock = self._client._lock(self._key, reentrant=False, **self._options)
                     if self._value:
                         lock.set_value(self._value)
                     self._begin(lock)
@@ -58,7 +57,7 @@ class Candidate:
                 with _unless_final():
                     await self._client._open_within_async(math.inf)
                     self._prepare()
-                    lock = self._lock = await self._client.lock_async(self._key, **self._options)
+                    lock = self._lock = await self._client._lock_async(self._key, **self._options)
                     if self._value:
                         await lock.set_value_async(self._value)
                     self._begin(lock)
@@ -77,17 +76,15 @@ class Candidate:
                                 "lease.term_max_ms")
 
     def _begin(self, lock: Lock) -> None:
-        self.thread = threading.get_ident()
-        self._client._leaders.add(self)
+        self._client._longest_grace_ns = max(self._client._longest_grace_ns, self.grace_ns)
         if not lock._begin_work(self.grace_ns):
-            self.thread = 0
             raise LockLost(self._key)
+        self._has_led = True
 
     def end_term(self) -> float:
         """Releases the lock in the background. Returns the pause before the next attempt."""
-        lock, has_led = self._lock, self.thread != 0
-        self._lock, self.thread = None, 0
-        self._client._leaders.discard(self)
+        lock, has_led = self._lock, self._has_led
+        self._lock, self._has_led = None, False
         if lock is not None:
             lock._give_up()
         return 0 if has_led else _PAUSE_S

@@ -1,6 +1,11 @@
 """What can go wrong, as a caller tells it apart."""
 
+from typing import TYPE_CHECKING, Any
+
 from .wire import Status
+
+if TYPE_CHECKING:
+    from .state import Claimant
 
 _MEANINGS = {
     Status.BUSY: "another holds it",
@@ -21,7 +26,14 @@ _MEANINGS = {
 
 
 class DriftlockError(Exception):
-    """All errors of this package."""
+    """All errors of this package. They can be pickled, so a pool of processes passes them on."""
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _restore, (type(self), self.args), self.__dict__
+
+
+def _restore(kind: type[DriftlockError], arguments: tuple[Any, ...]) -> DriftlockError:
+    return kind.__new__(kind, *arguments)
 
 
 class WrongArgument(DriftlockError, ValueError, TypeError):
@@ -43,7 +55,8 @@ class Refused(DriftlockError):
 
 
 class Busy(Refused):
-    """A try, and others hold the lock."""
+    """A try, and others hold the lock. `holder` is one of them, if the node has told."""
+    holder: "Claimant | None" = None
 
 
 class WaitTimeout(Refused):

@@ -1,7 +1,7 @@
 """Grant and Grants: which part of the program has which lock. The same with and without libdriftlock.
 
-Invariant: only a Lock that has not been released refers to a Grant strongly, and a Grant that is freed releases its
-hold without running Python code in that thread. So an exception at any instant leaves no lock behind."""
+Invariant: a Grant that is freed releases its hold without running Python code in that thread. So an exception before
+the Grant has its first Lock leaves no lock behind. From then on, custody.py keeps the Grant."""
 
 import functools
 import os
@@ -10,8 +10,7 @@ import weakref
 from typing import Any, Protocol
 
 from .asker import Asker, Runner
-from .errors import Refused
-from .wire import Mode, Status
+from .wire import Mode
 
 
 class Held(Protocol):
@@ -22,7 +21,11 @@ class Held(Protocol):
         """The fencing token."""
 
     def left_ns(self) -> int:
-        """For how long it is sure to be held."""
+        """For how long the program may begin steps. If that ends before the lease, the hold is released after the
+        grace."""
+
+    def is_granted(self) -> bool:
+        """Also true during the grace."""
 
     def may_resume(self) -> bool:
         """Whether left_ns() may be above 0 again after it was 0."""
@@ -45,14 +48,15 @@ class Held(Protocol):
 
 class Grant:
     """One hold, shared by the Locks that its asker got by taking it again."""
-    __slots__ = "hold", "name", "mode", "asker", "locks", "process", "__weakref__"
+    __slots__ = "hold", "name", "mode", "asker", "locks", "process", "was_told", "__weakref__"
 
     def __init__(self, hold: Any, name: bytes, mode: Mode) -> None:
         self.hold: Held = hold
         self.name, self.mode = name, mode
         self.process = os.getpid()  # a forked child would not hear of the release
         self.asker: Asker | None = None  # None: nobody may take it again
-        self.locks: list[weakref.ref[Any]] = []  # guarded by Grants
+        self.locks: list[Any] = []  # a custody.Record for each; guarded by Grants
+        self.was_told = False  # that it is lost
 
 
 class Grants:
@@ -62,9 +66,9 @@ class Grants:
         self._guard = threading.RLock()  # a signal handler or a finalizer may use the client
         self._reentrant: dict[tuple[bytes, Runner], weakref.ref[Grant]] = {}  # a freed grant removes its entry
 
-    def add(self, grant: Grant, lock: object, runner: Runner | None) -> None:
-        """`lock` is the first Lock of a new grant. With a `runner`, the calling code may take it again."""
-        grant.locks.append(weakref.ref(lock))
+    def add(self, grant: Grant, record: object, runner: Runner | None) -> None:
+        """`record` is that of a new grant's first Lock. With a `runner`, the calling code may take it again."""
+        grant.locks.append(record)
         if runner is not None and grant.mode != Mode.SEMAPHORE:
             grant.asker = Asker(runner)
             key = grant.name, runner
@@ -76,25 +80,22 @@ class Grants:
         grant = None if entry is None else entry()
         if grant is None or grant.asker is None or not grant.asker.is_calling(runner):
             return None
-        return grant if grant.hold.left_ns() > 0 or grant.hold.may_resume() else None
+        return grant if not grant.was_told and (grant.hold.is_granted() or grant.hold.may_resume()) else None
 
-    def join(self, grant: Grant, lock: Any, mode: Mode) -> bool:
+    def join(self, grant: Grant, record: object) -> bool:
         """Adds a further Lock. False if the release of the grant has begun."""
         with self._guard:
-            if not any(each() is not None for each in grant.locks):
-                return False
-            if mode == Mode.EXCLUSIVE and grant.mode == Mode.SHARED:
-                raise Refused(repr(lock.key), Status.MODE_CONFLICT)  # an upgrade is Lock.convert()
-            grant.locks.append(weakref.ref(lock))
-            return True
+            if grant.locks:
+                grant.locks.append(record)
+            return bool(grant.locks)
 
-    def leave(self, grant: Grant, lock: object) -> bool:
+    def leave(self, grant: Grant, record: object) -> bool:
         """Removes a Lock, if it is still there. True if no other is left."""
         if not grant.locks:
             return True
         with self._guard:
-            others = [each for each in grant.locks if each() not in (None, lock)]
-            if not others and grant.asker is not None:
+            others = [each for each in grant.locks if each is not record]
+            if grant.asker is not None and all(each.is_handed_over for each in others):
                 grant.asker.retire()
             grant.locks = others
             return not others

@@ -1,18 +1,35 @@
 """Support for gevent and eventlet. After their monkey patching all threads of this package are greenlets of one
 system thread, so none of them may block in a call that is not patched."""
 
+import importlib
 import select
 import socket
 import sys
 from _queue import SimpleQueue  # type: ignore[import]  # gevent replaces queue.SimpleQueue
+from collections.abc import Callable
 from typing import Any
+
+
+def _has_gevent() -> bool:
+    return "gevent.monkey" in sys.modules and sys.modules["gevent.monkey"].is_module_patched("threading")
+
+
+def _has_eventlet() -> bool:
+    return "eventlet.patcher" in sys.modules and sys.modules["eventlet.patcher"].is_monkey_patched("thread")
 
 
 def is_patched() -> bool:
     """Whether threads are greenlets."""
-    gevent, eventlet = sys.modules.get("gevent.monkey"), sys.modules.get("eventlet.patcher")
-    return bool((gevent and gevent.is_module_patched("threading")) or
-                (eventlet and eventlet.is_monkey_patched("thread")))
+    return _has_gevent() or _has_eventlet()
+
+
+def call(function: Callable[..., Any], *arguments: Any) -> Any:
+    """Calls a native function that blocks, while other greenlets go on."""
+    if _has_gevent():
+        return sys.modules["gevent"].get_hub().threadpool.apply(function, arguments)
+    if _has_eventlet():
+        return importlib.import_module("eventlet.tpool").execute(function, *arguments)
+    return function(*arguments)
 
 
 class Selector:

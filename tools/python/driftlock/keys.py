@@ -97,7 +97,7 @@ def _read_clients(path: str) -> list[ClientKey]:
 
 
 def load_key(path: str | os.PathLike[str], name: str | None = None, client_id: int | None = None) -> ClientKey:
-    """The client of that name or id, or the first one."""
+    """The client of that name or id, or the only one."""
     try:
         clients = _read_clients(os.fspath(path))
     except (FileNotFoundError, PermissionError) as error:
@@ -107,6 +107,8 @@ def load_key(path: str | os.PathLike[str], name: str | None = None, client_id: i
         raise error if "chmod" in str(error) else type(error)(f"{error}. {_NOT_A_KEY}") from None
     if not clients:
         raise DriftlockError(f"{path}: no [[client]] in it. {_NOT_A_KEY}")
+    if len(clients) > 1 and name is None and client_id is None:
+        raise DriftlockError(f"{path} has {len(clients)} clients: choose one by name, client_id or DRIFTLOCK_CLIENT_ID")
     for client in clients:
         if name in (None, client.name) and client_id in (None, client.client_id):
             return client

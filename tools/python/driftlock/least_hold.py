@@ -3,9 +3,9 @@
 import contextlib
 import math
 import threading
-import time
 from collections.abc import Iterator
 
+from . import clocks
 from .errors import DriftlockError, LockLost, NodeSilent, Refused
 from .locks import Lock
 from .wire import Status
@@ -16,11 +16,11 @@ _PASSING = Status.NOT_STORED, Status.FULL, Status.QUOTA, Status.WRONG_OWNER, Sta
 
 def deadline_of(wait: float | None) -> float:
     """A limited wait covers the storing too. Without a limit, a broken store is reported."""
-    return time.monotonic() + (0 if wait is None or wait == math.inf else wait)
+    return clocks.local_s() + (0 if wait is None or wait == math.inf else wait)
 
 
 def rest_of(deadline: float) -> float:
-    return max(deadline - time.monotonic(), 0.001)  # 0 would be a try
+    return max(deadline - clocks.local_s(), 0.001)  # 0 would be a try
 
 
 @contextlib.contextmanager
@@ -29,7 +29,7 @@ def attempt(deadline: float) -> Iterator[None]:
     try:
         yield
     except (NodeSilent, Refused) as error:
-        if (isinstance(error, Refused) and error.status not in _PASSING) or time.monotonic() >= deadline:
+        if (isinstance(error, Refused) and error.status not in _PASSING) or clocks.local_s() >= deadline:
             raise
 
 
@@ -41,7 +41,7 @@ def storing(lock: Lock, deadline: float) -> Iterator[None]:
     except DriftlockError as error:
         was_lost = isinstance(error, LockLost) or not lock.still_held()
         lock._give_up()
-        if not was_lost or time.monotonic() >= deadline:
+        if not was_lost or clocks.local_s() >= deadline:
             raise
     except BaseException:  # a cancellation or an interrupt, which the request to keep may have crossed
         if lock._grant is not None and len(lock._grant.locks) == 1:

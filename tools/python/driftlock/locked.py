@@ -1,10 +1,13 @@
 """Locked: a lock around a block or a function."""
 
+import asyncio
+import concurrent.futures
 import functools
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable, Generator
 from typing import Any, TypeVar, cast
 
+from . import custody, lazy_work
 from .blocks import ExitMethod, Reusable
 from .errors import WrongArgument
 from .locks import Lock
@@ -13,34 +16,78 @@ _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
 class Locked(Reusable):
-    """`with`, `async with`, or a decorator of functions of either kind. Each use asks for the lock anew."""
+    """`with`, `async with`, or a decorator. Each use asks for the lock anew."""
 
-    def __init__(self, lock: Callable[..., Lock], lock_async: Callable[..., Awaitable[Lock]], key: str, wait: float,
-                 options: dict[str, Any]) -> None:
+    def __init__(self, client: Any, key: str, options: dict[str, Any]) -> None:
         super().__init__()
-        self._lock, self._lock_async, self._key = lock, lock_async, key
-        self._options: dict[str, Any] = {**options, "wait": wait}
+        self._client, self._key, self._options = client, key, options
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Locked, (self._client, self._key, self._options)
 
     def __call__(self, function: _Function) -> _Function:
-        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise WrongArgument("a generator runs after its call has returned, when the lock is released: "
-                                "use `with client.locked(...)` inside it")
+        """The result is a function of the same kind, because frameworks go by that."""
+        def generate(*arguments: Any, **named: Any) -> Generator[Any, Any, Any]:
+            return (yield from lazy_work.iterated(self, function(*arguments, **named)))
 
-        if inspect.iscoroutinefunction(function):
-            @functools.wraps(function)
-            async def run_async(*arguments: Any, **named: Any) -> Any:
-                async with self:
-                    return await function(*arguments, **named)
-            return cast(_Function, run_async)
+        async def run_async(*arguments: Any, **named: Any) -> Any:
+            async with self as lock:
+                return self._cover(await function(*arguments, **named), lock)
 
-        @functools.wraps(function)
+        wrapper: Callable[..., Any]
+        if inspect.isgeneratorfunction(function):
+            wrapper = generate
+        elif inspect.isasyncgenfunction(function):
+            wrapper = lazy_work.generating_async(self, function)
+        else:
+            wrapper = run_async if inspect.iscoroutinefunction(function) else self._around_plain(function)
+        return cast(_Function, functools.wraps(function)(wrapper))
+
+    def _around_plain(self, function: Callable[..., Any]) -> Callable[..., Any]:
+        """A plain function may wrap an `async def`. In an event loop it must then not block while it waits, because
+        another task of that loop may have the lock."""
+        inner = inspect.unwrap(function)
+        gives_awaitable, gives_future, has_run = inspect.iscoroutinefunction(inner), False, False
+
+        async def run_async(*arguments: Any, **named: Any) -> Any:
+            async with self as lock:
+                result = function(*arguments, **named)
+                return self._cover(await result if inspect.isawaitable(result) else result, lock)
+
         def run(*arguments: Any, **named: Any) -> Any:
-            with self:
-                return function(*arguments, **named)
-        return cast(_Function, run)
+            nonlocal gives_awaitable, gives_future, has_run
+            if asyncio._get_running_loop() is not None:
+                if gives_awaitable:
+                    work = run_async(*arguments, **named)
+                    return asyncio.ensure_future(work) if gives_future else work
+                if inspect.isasyncgenfunction(inner):  # none of it can run during this call
+                    return self._cover(function(*arguments, **named), None)
+                if not has_run and custody.is_held_in_this_loop(self._key.encode()):
+                    raise WrongArgument(f"another task has {self._key!r}, and a plain function would block their event "
+                                        "loop: put `locked` directly above an `async def`")
+            with self as lock:
+                result = function(*arguments, **named)
+                gives_awaitable, gives_future, has_run = inspect.isawaitable(result), asyncio.isfuture(result), True
+                return self._cover(result, lock)
+        return run
+
+    def _cover(self, result: Any, lock: Lock | None) -> Any:
+        """What the caller gets for a function's result. `lock` is the one under which the function has run."""
+        if asyncio.isfuture(result) or isinstance(result, concurrent.futures.Future):
+            if lock is None:
+                result.cancel()
+                raise WrongArgument("a task would run without the lock: put `locked` directly above the `async def`")
+            result.add_done_callback(functools.partial(_end, lock._again()))
+            return result
+        if (cover := lazy_work.cover_for(result)) is None:
+            return result
+        if lock is not None and self._options.get("hold_min"):
+            raise WrongArgument(f"a {type(result).__name__} runs after its function, and would wait for `hold_min`: "
+                                "put `locked` directly above the function that does the work")
+        return cover(self, result)
 
     def __enter__(self) -> Lock:
-        return self._keep(self._statement(), self._lock(self._key, **self._options))
+        return self._keep(self._statement(), self._client._lock(self._key, **self._options))
 
     @ExitMethod
     def __exit__(self, *error: Any, lock: Lock | None = None) -> None:
@@ -48,4 +95,9 @@ class Locked(Reusable):
             each.__exit__(*error)
 
     async def _take_async(self) -> Lock:
-        return await self._lock_async(self._key, **self._options)
+        lock: Lock = await self._client._lock_async(self._key, **self._options)
+        return lock
+
+
+def _end(lock: Lock, _: object) -> None:
+    lock._give_up()

@@ -1,15 +1,18 @@
 """Lock and Locks: what a program holds."""
 
 import asyncio
-import os
 import contextlib
+import functools
 import logging
+import os
 import time
+import weakref
 from collections.abc import Iterable, Iterator
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from . import clocks, kept
 from .arguments import duration_ns, key_bytes, lock_mode
+from .custody import Enter, Mark, Record, current_user
 from .errors import DriftlockError, LockLost, Refused
 from .grants import Grant
 from .wire import Mode, Op
@@ -29,18 +32,22 @@ class Residuals(NamedTuple):
 
 class Lock:
     """A lock held; a context manager that releases it. `token` rises with every grant: pass it to the
-    resource, which refuses a lower one than it has seen. One that is forgotten is released, as a file is
+    resource, which refuses a lower one than it has seen. One that is forgotten stays held until its client is
     closed."""
 
-    yields = False  # of a leader: a request to step down, or a close, makes still_held() false
+    yields = False  # of a leader: a request to step down makes still_held() false
     _is_suspended = False  # a leader stays so until await_resume(), or its election would take it to be done
 
     def __init__(self, client: Any, grant: Grant, key: str | bytes) -> None:
         self._client, self.key = client, key
-        self._grant: Grant | None = grant  # None once it is released
+        self._grant: Grant | None = grant  # None once it is released, like the record
         self._since_ns = clocks.local_ns()
         self._last_token = 0
         self._over = False
+        self._mark: Mark = {}
+        self._reference = weakref.ref(self)
+        self._take_mark = functools.partial(self._mark.pop, None, self._reference)
+        self._record: Record | None = client._custody.record(client, self, grant, self._mark)
 
     @property
     def token(self) -> int:
@@ -49,16 +56,16 @@ class Lock:
 
     def _left_ns(self) -> int:
         grant = self._grant
-        if self._over or grant is None or grant.process != os.getpid():
+        if self._over or grant is None or grant.process != os.getpid() or self._client._closed:
             self._over = True
             return 0
         left_ns = grant.hold.left_ns()
         if left_ns == 0:
             self._is_suspended = self.yields
-            self._over = not grant.hold.may_resume() or self._over
-            if self._over and self._client._is_open():
+            if not grant.hold.may_resume():
+                self._over = grant.was_told = True
                 _LOG.warning("the lock %r with token %d is lost", self.key, grant.hold.token)
-        if self.yields and (self.should_step_down() or not self._client._is_open()):
+        if self.yields and self.should_step_down():
             self._over = True
         return 0 if self._over or self._is_suspended else left_ns
 
@@ -67,7 +74,10 @@ class Lock:
         return self._grant is not None and self._grant.hold.begin_work(grace_ns) and self.still_held()
 
     def still_held(self) -> bool:
-        """Sure to be held now. Once false, it is true again only if the lock is resumed."""
+        """Whether a step may begin: the lock is sure to be held for a grace. Once false, it is true again only if the
+        lock is resumed."""
+        if (record := self._record) is not None and (user := current_user()) != record.taker:
+            record.checker = user
         return self._left_ns() > 0
 
     def await_resume(self) -> bool:
@@ -86,7 +96,7 @@ class Lock:
         return not self.still_held() and not self._over
 
     def remaining(self) -> float:
-        """Seconds for which it is sure to be held without another renewal."""
+        """Seconds for which still_held() is sure to be true without another renewal."""
         return self._left_ns() / 1e9
 
     def check(self) -> None:
@@ -152,8 +162,7 @@ class Lock:
     def release(self) -> Residuals:
         """Releases the lock, from any thread, and returns Residuals. Raises LockLost if it was no longer held."""
         try:
-            grant = self._usable_grant()
-            if not self._leave(grant):
+            if (grant := self._leave()) is None:
                 return Residuals(0, 0)
             return self._client._backend.release(self.key, grant.hold, clocks.local_ns() - self._since_ns)
         finally:
@@ -162,8 +171,7 @@ class Lock:
     async def release_async(self) -> Residuals:
         """The same, for an event loop."""
         try:
-            grant = self._usable_grant()
-            if not self._leave(grant):
+            if (grant := self._leave()) is None:
                 return Residuals(0, 0)
             return await self._client._backend.release_async(self.key, grant.hold, clocks.local_ns() - self._since_ns)
         finally:
@@ -176,19 +184,37 @@ class Lock:
             raise self._lost()
         return grant
 
-    def _leave(self, grant: Grant) -> bool:
-        """True if the release must be sent to the node."""
+    def _leave(self) -> Grant | None:
+        """The grant, if its release must be sent to the node."""
+        if self._client._is_forked():
+            self._client._check_usable()
+        self._mark.clear()
+        grant, was_lost = self._grant, self._over and not self._client._closed
+        if grant is None or was_lost or not grant.hold.is_granted():
+            self._left_ns()  # logs the loss
+            raise self._lost()
         self._over = True
-        return self._client._grants.leave(grant, self)
+        return grant if self._client._custody.grants.leave(grant, self._record) else None
 
     def _give_up(self) -> None:
-        """Ends this Lock. A hold whose release the node has not acknowledged is released in the background."""
-        grant = self._grant
-        if grant is None or self._client._is_forked():  # after a fork, the lock belongs to the parent
+        """Ends this Lock, without waiting for the node."""
+        record = self._record
+        if record is None or self._client._is_forked():  # after a fork, the lock belongs to the parent
             return
-        self._last_token, self._grant = grant.hold.token, None
-        if self._leave(grant):
-            grant.hold.give_up()
+        self._mark.clear()
+        self._last_token, self._grant, self._over = record.grant.hold.token, None, True
+        self._client._custody.give_up(record)
+        self._record = None
+
+    def _again(self) -> "Lock":
+        """A further Lock of this hold, for work that another thread or task does."""
+        if (grant := self._grant) is None:
+            raise self._lost()
+        again = Lock(self._client, grant, self.key)
+        assert again._record
+        again._record.is_handed_over = True
+        self._client._custody.grants.join(grant, again._record)
+        return again
 
     async def leave_async(self, kind: Any) -> None:
         """The end of an `async with`, by an exception of that type or None."""
@@ -201,8 +227,14 @@ class Lock:
         finally:
             self._give_up()
 
-    def __enter__(self) -> "Lock":
-        return self
+    if TYPE_CHECKING:
+        def __enter__(self) -> Self: ...
+    else:
+        __enter__ = Enter()
+
+    def _note_block(self) -> None:
+        if self._record is not None:
+            self._record.has_block = True
 
     def __exit__(self, kind: Any, value: Any, traceback: Any) -> None:
         try:
@@ -220,7 +252,21 @@ class Locks(contextlib.ExitStack):
 
     def __init__(self, locks: Iterable[Lock]) -> None:
         super().__init__()
-        self._by_key = {lock.key: self.enter_context(lock) for lock in locks}
+        self._by_key = {lock.key: self.push(lock) for lock in locks}
+        self._mark: Mark = {}
+        self._reference = weakref.ref(self)
+        self._take_mark = functools.partial(self._mark.pop, None, self._reference)
+        for lock in self:
+            if lock._record is not None:
+                lock._record.marks.append(self._mark)
+                lock._mark[None] = lock._reference
+
+    if not TYPE_CHECKING:
+        __enter__ = Enter()
+
+    def _note_block(self) -> None:
+        for lock in self:
+            lock._note_block()
 
     def __iter__(self) -> Iterator[Lock]:
         return iter(self._by_key.values())

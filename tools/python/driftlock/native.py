@@ -4,7 +4,7 @@ import os
 import struct
 from typing import Any
 
-from . import protocol, wire
+from . import green, protocol, wire
 from .addresses import parse_servers
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
@@ -46,6 +46,9 @@ class _Hold:
     def left_ns(self) -> int:
         return library.left_ns(self.call, self.index) if self.call.call else 0
 
+    def is_granted(self) -> bool:
+        return library.is_granted(self.call, self.index) if self.call.call else False
+
     def may_resume(self) -> bool:
         return library.may_resume(self.call, self.index) if self.call.call else False
 
@@ -72,7 +75,7 @@ class _Hold:
 
 
 class _Member(_Hold):
-    """A lock of a group. If it is forgotten, the others still refer to the call."""
+    """A lock of a group. If its Grant is freed, the others still refer to the call."""
     __slots__ = ()
     __del__ = _Hold.give_up
 
@@ -106,17 +109,21 @@ def _residuals(key: str | bytes, call: Call, outcome: int) -> Residuals:
 
 
 class NativeBackend:
-    def __init__(self, options: Options) -> None:
+    def __init__(self, options: Options, connect_ns: int) -> None:
         key = options.key
         settings = Settings(
             options.servers.encode(), bytes(key.key), os.fsencode(key.path or ""), options.description, key.client_id,
             options.term_ns, min(options.patience_ns, 1 << 62), options.lock_delay_ms, options.namespace, key.encrypt,
             options.early_grants)
         try:
-            self._connection = Connection(settings, options.resume_within_ns)
+            self._connection = Connection(settings, options.resume_within_ns, min(connect_ns, 1 << 62))
         except NodeSilent:
             parse_servers(options.servers)  # a malformed address is a WrongArgument: no retry helps
             raise
+        self._blocks = self._connection.may_block
+
+    def end_waits(self) -> None:
+        library.end_waits(self._connection.pointer)
 
     def end(self) -> None:
         self._connection.end()
@@ -145,7 +152,7 @@ class NativeBackend:
     def lock(self, request: LockRequest, wrap: Wrap) -> Lock:
         call = Call()
         try:
-            return self._lock_of(request, wrap, call, self._ask(call, _acquire(request, True)))
+            return self._lock_of(request, wrap, call, self._ask(call, _acquire(request, self._blocks)))
         except BaseException:
             library.free(call)  # now: the traceback refers to it
             raise
@@ -162,7 +169,8 @@ class NativeBackend:
         call, what = Call(), repr(list(modes))
         members = b"".join(bytes([mode, len(key_bytes(key))]) + key_bytes(key) for key, mode in modes.items())
         try:
-            outcome = self._ask(call, question(Op.ACQUIRE_GROUP, 0, True, 0, 0, 0, wait_ns, 0, len(members)) + members)
+            head = question(Op.ACQUIRE_GROUP, 0, self._blocks, 0, 0, 0, wait_ns, 0, len(members))
+            outcome = self._ask(call, head + members)
             if outcome:
                 raise _error(call, outcome, what)
             return Locks([wrap(Grant(_Member(call, index), name_bytes(key), mode), key)
@@ -174,7 +182,7 @@ class NativeBackend:
     def convert(self, key: str | bytes, hold: Any, mode: Mode, wait_ns: int) -> None:
         call = Call()
         try:
-            outcome = self._ask(call, hold.question(Op.CONVERT, True, mode, wait_ns), hold.call)
+            outcome = self._ask(call, hold.question(Op.CONVERT, self._blocks, mode, wait_ns), hold.call)
             if outcome == Status.NOT_HELD:
                 raise LockLost(f"{key!r} is not held any more")
             if outcome:
@@ -184,7 +192,7 @@ class NativeBackend:
 
     def release(self, key: str | bytes, hold: Any, _: int) -> Residuals:
         call = Call()
-        return _residuals(key, call, self._ask(call, hold.question(Op.RELEASE, True), hold.call))
+        return _residuals(key, call, self._ask(call, hold.question(Op.RELEASE, self._blocks), hold.call))
 
     async def release_async(self, key: str | bytes, hold: Any, _: int) -> Residuals:
         call = Call()
@@ -192,11 +200,11 @@ class NativeBackend:
 
     def query(self, key: str | bytes) -> LockState:
         call = Call()
-        return _state(key, call, self._ask(call, self._who(key, True)))
+        return _state(key, call, self._ask(call, self._who(key, self._blocks)))
 
     def next_change(self, key: str, after: int, wait_ns: int) -> LockState:
         call, name = Call(), key_bytes(key)
-        asked = question(Op.QUERY, 0, True, 0, 0, 0, wait_ns, after, len(name)) + name
+        asked = question(Op.QUERY, 0, self._blocks, 0, 0, 0, wait_ns, after, len(name)) + name
         return _state(key, call, self._ask(call, asked))
 
     async def query_async(self, key: str | bytes) -> LockState:
@@ -209,7 +217,7 @@ class NativeBackend:
 
     def ask(self, asked: TextQuestion) -> tuple[Reply, bytes]:
         call = Call()
-        return _answer(call, self._ask(call, _text_question(asked, True)))
+        return _answer(call, self._ask(call, _text_question(asked, self._blocks)))
 
     async def ask_async(self, asked: TextQuestion) -> tuple[Reply, bytes]:
         call = Call()
@@ -217,13 +225,13 @@ class NativeBackend:
 
     def list_locks(self, prefix: bytes) -> list[LockInUse]:
         call = Call()
-        if outcome := library.list(self._connection.pointer, call, prefix, len(prefix)):
+        if outcome := green.call(library.list, self._connection.pointer, call, prefix, len(prefix)):
             raise _error(call, outcome, "list")
         return parse_listed(call.text())
 
     def held(self) -> list[wire.HeldLock]:
         call = Call()
-        if outcome := library.held(self._connection.pointer, call):
+        if outcome := green.call(library.held, self._connection.pointer, call):
             raise _error(call, outcome, "held")
         text, locks, at = call.text(), [], 0
         while at < len(text):

@@ -1,12 +1,13 @@
 """Path: the connected UDP socket for one node. Such a socket keeps its source address and port for good, so after a
 send error or silence it is replaced: the machine may have another address by now, or the node."""
 
+import contextlib
 import errno
 import socket
 from collections.abc import Iterator
 
 from . import clocks
-from .addresses import Endpoint
+from .addresses import Endpoint, is_ipv6
 
 _UNANSWERED_MIN = 3  # fewer are ordinary losses
 _DATAGRAMS_A_TURN = 64  # a flood must not keep the lease from being renewed
@@ -17,11 +18,42 @@ _PATIENCE_MAX_NS = 1_200_000_000
 _STALE = errno.ENETUNREACH, errno.EINVAL, errno.EADDRNOTAVAIL, errno.ENODEV, errno.ENETDOWN
 
 
+class Spare:
+    """The way to any node for a process that has no descriptor left. A holder must follow its locks to a node that it
+    has not talked to, so it reserves a socket of each family when it connects."""
+
+    def __init__(self, servers: list[Endpoint]) -> None:
+        self._reserved: dict[bool, socket.socket] = {}
+        self.sockets: list[socket.socket] = []  # those in use
+        for wants_ipv6 in set(map(is_ipv6, servers)):
+            with contextlib.suppress(OSError):  # the machine lacks that family
+                self._reserved[wants_ipv6] = socket.socket(socket.AF_INET6 if wants_ipv6 else socket.AF_INET,
+                                                           socket.SOCK_DGRAM)
+                self._reserved[wants_ipv6].setblocking(False)
+
+    def send(self, datagram: bytes, node: Endpoint) -> None:
+        with contextlib.suppress(KeyError, OSError):
+            spare = self._reserved[is_ipv6(node)]
+            spare.sendto(datagram, node)
+            if spare not in self.sockets:
+                self.sockets.append(spare)
+
+    def received(self, ready: socket.socket) -> Iterator[tuple[Endpoint, bytes]]:
+        with contextlib.suppress(OSError):
+            for _ in range(_DATAGRAMS_A_TURN):
+                datagram, sender = ready.recvfrom(2048)
+                yield sender[:2], datagram
+
+    def close(self) -> None:
+        for each in self._reserved.values():
+            each.close()
+
+
 class Path:
     """One thread at a time. An error of the network costs a datagram, and is kept in `trouble`."""
 
-    def __init__(self, node: Endpoint) -> None:
-        self.node = node
+    def __init__(self, node: Endpoint, spare: Spare) -> None:
+        self.node, self._spare = node, spare
         self.trouble = ""
         self.sockets: list[socket.socket] = []  # the last one sends; the one before gets late answers
         self._unanswered = 0
@@ -46,17 +78,17 @@ class Path:
         self._unanswered += 1
         if self._unanswered == _UNANSWERED_MIN:  # this one may be answered yet
             self._silent_at_ns = max(self._silent_at_ns, clocks.local_ns() + _ANSWER_NS)
-        if not self._send(datagram) and self._reconnect():
-            self._send(datagram)
+        if not self._send(datagram) and not (self._reconnect() and self._send(datagram)):
+            self._spare.send(datagram, self.node)
 
-    def received(self, ready: socket.socket) -> Iterator[bytes]:
+    def received(self, ready: socket.socket) -> Iterator[tuple[Endpoint, bytes]]:
         try:
             for _ in range(_DATAGRAMS_A_TURN):
                 datagram = ready.recv(2048)
                 self._unanswered, self.trouble = 0, ""
                 if ready is self.sockets[-1]:
                     self._patience_ns = _PATIENCE_MIN_NS
-                yield datagram
+                yield self.node, datagram
         except BlockingIOError:
             pass
         except OSError as error:  # an ICMP error about an earlier datagram

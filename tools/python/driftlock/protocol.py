@@ -306,6 +306,26 @@ class OpenReply(NamedTuple):
         return cls._make(values)
 
 
+COOKIE_REPLY_LAYOUT = struct.Struct("<BB1xB4xQ80x")
+
+
+class CookieReply(NamedTuple):
+    """Further fields of an OpenReply with the status `cookie`, and of a single node's refusals."""
+    op: int = Op.OPEN
+    status: Status = Status.OK
+    is_single: int = 0
+    service: int = 0
+
+    def pack(self) -> bytes:
+        return COOKIE_REPLY_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "CookieReply":
+        values = list(COOKIE_REPLY_LAYOUT.unpack_from(data, at))
+        values[1] = Status(values[1])
+        return cls._make(values)
+
+
 ANY_REQUEST_LAYOUT = struct.Struct("<BBBBIHB21x64s")
 
 

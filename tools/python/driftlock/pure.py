@@ -14,7 +14,7 @@ from .core.context import Settings
 from .core.hold import Claim
 from .core.operation import Operation
 from .driver import Driver
-from .errors import DriftlockError, LockLost, NodeSilent, Refused, refusal
+from .errors import DriftlockError, LockLost, NodeSilent, Refused, WrongArgument, refusal
 from .grants import Grant
 from .kept import TextQuestion
 from .locks import Lock, Locks, Residuals
@@ -36,23 +36,28 @@ def _operation_of(asked: TextQuestion) -> Operation:
 
 
 class PureBackend:
-    def __init__(self, options: Options) -> None:
+    def __init__(self, options: Options, connect_ns: int) -> None:
         self._namespace, self._patience_ns = options.namespace, options.patience_ns
         self._holds_ns: dict[bytes, int] = {}  # the mean length of holds, by key
         if options.key.encrypt:
             KeyShare(bytes(32))  # raises here if the package `cryptography` is missing
         self._driver = Driver(options.servers, options.key, Settings(
             options.term_ns, options.lock_delay_ms, options.early_grants, options.description, drift=clocks.RATE_ERROR,
-            namespace=options.namespace, resume_within_ns=options.resume_within_ns))
+            namespace=options.namespace, resume_within_ns=options.resume_within_ns, has_grace=True))
         try:
-            if not self._driver.opened.wait(options.patience_ns / 1e9):
-                raise NodeSilent(f"{self._driver.trouble()} (waited {options.patience_ns / 1e9:g} s)")
+            if not self._driver.opened.wait(connect_ns / 1e9):
+                raise NodeSilent(f"{self._driver.trouble()} (waited {connect_ns / 1e9:g} s)")
+            if self._driver.services.conflict:
+                raise WrongArgument(self._driver.services.explain())
         except BaseException:
             self._driver.close(0)
             raise
 
+    def end_waits(self) -> None:
+        self._driver.end_waits()
+
     def end(self) -> None:
-        self._driver.close(min(self._patience_ns / 1e9, 2), self._patience_ns)
+        self._driver.close(min(self._patience_ns / 1e9, 2))
 
     def prepare_work(self, grace_ns: int) -> int | None:
         return None if self._driver.await_term(grace_ns) else self._driver.core.grace_term.longest_grace_ns
@@ -215,7 +220,7 @@ class PureBackend:
         if operation.reply is None:
             raise NodeSilent(self._driver.trouble())
         if operation.reply.status == Status.SESSION_ENDED:
-            raise DriftlockError("this client is closed")
+            raise DriftlockError(self._driver.why_shut())
         return operation.reply
 
     def _check(self, operation: Operation, what: str) -> Reply:

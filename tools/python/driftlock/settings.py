@@ -1,7 +1,6 @@
-"""Where a client connects if its program names no server: as the environment says, else the host's settings file.
+"""Where a client connects: as its code says, else its environment, else the host's settings file.
 
-The file's namespace applies only if DRIFTLOCK_CONFIG names the file. Otherwise a program would change its namespace
-when this package is upgraded, and old and new processes would share no lock."""
+docs/clients.md, "Settings"."""
 
 import logging
 import os
@@ -9,11 +8,13 @@ import re
 from typing import Any, NamedTuple
 
 from . import toml_file
+from .addresses import parse_servers
 from .description import TEXT_BYTES_MAX, Telling, listed
 from .errors import DriftlockError, WrongArgument
 
 _LOG = logging.getLogger("driftlock")
 _USUAL_PATH = "/etc/driftlock/client.toml"
+_USUAL_SERVER = "127.0.0.1:4780"
 _TEXTS = "server", "key_file", "admin", "tell", "description"
 _NUMBERS_MAX = {"client_id": (1 << 63) - 1, "namespace": 0xFFFF}
 _TOLD = "host", "process", "program", "text", "none"
@@ -27,35 +28,37 @@ class HostSettings(NamedTuple):
     telling: Telling
 
 
-def host_settings(namespace: int | None, has_key: bool = False) -> HostSettings:
-    """`namespace` is the one that the program has chosen, if any. `has_key`: the program has chosen its key."""
+def host_settings(servers: str | None, namespace: int | None, has_key: bool) -> HostSettings:
+    """The arguments are what the program has chosen."""
     named, key_file = os.environ.get("DRIFTLOCK_CONFIG"), os.environ.get("DRIFTLOCK_KEY_FILE")
+    path, has_key = named or _USUAL_PATH, has_key or bool(key_file)
+    if namespace is None:
+        namespace = _number_in("DRIFTLOCK_NAMESPACE")
     try:
-        file = _read(named or _USUAL_PATH) if named or not _is_absent(_USUAL_PATH) else {}
+        file = _read(path) if named or not _is_absent(path) else {}
     except DriftlockError as error:
-        if named or not (os.environ.get("DRIFTLOCK_SERVER") and (has_key or key_file)):
+        if named or not has_key or not (servers or (os.environ.get("DRIFTLOCK_SERVER") and namespace is not None)):
             raise
         _LOG.warning("%s; the file is ignored", error)
         file = {}
-    if namespace is None:
-        namespace = _number_in("DRIFTLOCK_NAMESPACE")
-    if namespace is None and named:
+    if namespace is None and servers:
+        _check_own_server(servers, file, path)
+    elif namespace is None:
         namespace = file.get("namespace")
-    if namespace is None and file.get("namespace"):
-        _LOG.warning("%s sets namespace %d, but this program locks in namespace 0. To follow the file, set "
-                     "DRIFTLOCK_CONFIG=%s; to stay, set DRIFTLOCK_NAMESPACE=0",
-                     _USUAL_PATH, file["namespace"], _USUAL_PATH)
-    client_id = _number_in("DRIFTLOCK_CLIENT_ID") or (None if key_file else file.get("client_id") or None)
-    return HostSettings(os.environ.get("DRIFTLOCK_SERVER") or file.get("server") or "127.0.0.1:4780",
-                        key_file or file.get("key_file") or "/etc/driftlock/client.key", client_id, namespace or 0,
-                        Telling(file.get("tell", ""), file.get("description", "")))
+    client_id = _number_in("DRIFTLOCK_CLIENT_ID")
+    if client_id is None and not has_key:
+        client_id = file.get("client_id")
+    return HostSettings(servers or os.environ.get("DRIFTLOCK_SERVER") or file.get("server") or _USUAL_SERVER,
+                        key_file or file.get("key_file") or "/etc/driftlock/client.key", client_id or None,
+                        namespace or 0, Telling(file.get("tell", ""), file.get("description", "")))
 
 
-def warn_of_ignored_namespace(namespace: int) -> None:
-    named = os.environ.get("DRIFTLOCK_NAMESPACE", "")
-    if namespace == 0 and named.strip("0"):
-        _LOG.warning("DRIFTLOCK_NAMESPACE=%s is ignored, because this program names its server or its namespace: "
-                     "it locks in namespace 0", named)
+def _check_own_server(servers: str, file: dict[str, Any], path: str) -> None:
+    """The program locks in namespace 0. That is refused if the file puts others of that server elsewhere."""
+    number = file.get("namespace")
+    if number and set(parse_servers(servers)) & set(parse_servers(file.get("server", _USUAL_SERVER))):
+        raise WrongArgument(f"{path} sets namespace {number} for {servers}, but this program names that server and no "
+                            f"namespace. Name the namespace too, or set DRIFTLOCK_NAMESPACE to {number} or 0")
 
 
 def _number_in(variable: str) -> int | None:

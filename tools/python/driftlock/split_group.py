@@ -2,9 +2,9 @@
 
 import contextlib
 import math
-import time
 from collections.abc import Callable
 
+from . import clocks
 from .arguments import name_bytes
 from .errors import Busy, LockLost, NodeSilent, Refused, WaitTimeout, refusal
 from .locks import Lock, Locks
@@ -14,25 +14,25 @@ Take = Callable[[str | bytes, Mode, float], Lock]  # a name, its mode, and the s
 
 
 def take_in_order(take: Take, modes: dict[str | bytes, Mode], is_try: bool, deadline: float) -> Locks:
-    """`deadline` is a time of time.monotonic()."""
+    """`deadline` is a time of clocks.local_s()."""
     patience = 1.0
     while True:
         with contextlib.suppress(LockLost), contextlib.ExitStack() as held:
             taken: dict[str | bytes, Lock] = {}
             try:
                 for key in sorted(modes, key=name_bytes):
-                    wait = min(max(deadline - time.monotonic(), 0), patience if taken else math.inf)
-                    wait_ends = time.monotonic() + wait
-                    taken[key] = held.enter_context(take(key, modes[key], wait))
+                    wait = min(max(deadline - clocks.local_s(), 0), patience if taken else math.inf)
+                    wait_ends = clocks.local_s() + wait
+                    taken[key] = held.push(take(key, modes[key], wait))
             except (Busy, WaitTimeout):
                 if is_try:
                     raise
-                if time.monotonic() >= deadline:
+                if clocks.local_s() >= deadline:
                     raise refusal(repr(list(modes)), Status.TIMEOUT) from None
             except (NodeSilent, Refused):  # a move or a failover may take longer than the patience
                 for lock in taken.values():
                     lock._give_up()
-                if not wait_ends <= time.monotonic() < deadline:
+                if not wait_ends <= clocks.local_s() < deadline:
                     raise
             if len(taken) == len(modes) and all(lock.still_held() for lock in taken.values()):
                 group = Locks(taken[key] for key in modes)

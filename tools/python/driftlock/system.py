@@ -1,6 +1,8 @@
 """What differs between Linux, macOS and Windows."""
 
 import functools
+import inspect
+import os
 import socket
 import sys
 import time
@@ -12,6 +14,8 @@ IS_LINUX = sys.platform == "linux"  # only Linux has an agent, and a clock for T
 HAS_FILE_MODES = sys.platform != "win32"
 SIGNALS_END_WAITS = sys.platform != "win32"  # there Ctrl-C is noticed only after the wait for a threading.Lock
 _SIOCOUTQ = 0x5411
+# Copies of a process must get different bytes. os.urandom() asks glibc, which answers from the process's memory.
+fresh_bytes: Callable[[int], bytes] = getattr(os, "getrandom", os.urandom)
 
 
 def _no_clock() -> int:
@@ -30,6 +34,20 @@ def lease_clock() -> Callable[[], int]:
 def kernel_tai_ns() -> int:
     """UTC if the kernel does not know TAI."""
     return time.clock_gettime_ns(time.CLOCK_TAI) if IS_LINUX else time.time_ns()
+
+
+def is_in_signal_handler() -> bool:
+    """A handler's last argument is the frame that it has interrupted, which is also its caller."""
+    frame = inspect.currentframe()
+    while frame is not None and frame.f_back is not None:
+        names, rest, _, values = inspect.getargvalues(frame)
+        given = [values.get(name) for name in names]
+        if rest is not None and isinstance(values.get(rest), tuple):
+            given += values[rest]
+        if any(each is frame.f_back for each in given):
+            return True
+        frame = frame.f_back
+    return False
 
 
 def has_unread_bytes(agent: socket.socket) -> bool:

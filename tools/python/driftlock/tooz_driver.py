@@ -58,7 +58,7 @@ class DriftlockLock(locking.Lock):
 
     def release(self) -> bool:
         grant = self._grant(remove=True)
-        if grant is None or not grant.still_held():
+        if grant is None:
             return False
         try:
             grant.release()

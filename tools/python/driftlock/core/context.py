@@ -1,5 +1,6 @@
 """What all parts of a core share: its settings, the time, and its output."""
 
+import enum
 import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -11,6 +12,12 @@ from ..protocol import RESUME_UNIT_MS
 
 MS = 1_000_000
 NEVER = (1 << 63) - 1
+USUAL_GRACE_NS = 1000 * MS
+
+
+class Admission(enum.Enum):
+    """What becomes of acquires: they go out, wait in the client, or end as SESSION_ENDED."""
+    OPEN, PAUSED, SHUT = range(3)
 
 
 def least_gap_ns(term_ns: int) -> int:
@@ -28,9 +35,15 @@ class Settings(NamedTuple):
     namespace: int = 0  # whose longest hold applies
     resume_within_ns: int = 0
     added_term_ns: int = 0  # the part of term_ns that is for a grace; renewals are timed by the rest
+    has_grace: bool = False  # a program that checks its locks is told a grace early
 
     def plain_term_ns(self, granted_ns: int) -> int:
         return min(granted_ns, self.term_ns - self.added_term_ns) if self.added_term_ns else granted_ns
+
+    def grace_ns(self, granted_ns: int) -> int:
+        """Of every lock. Renewals come earlier by as much, so a short term leaves a shorter grace."""
+        term_ns = self.plain_term_ns(granted_ns) if self.has_grace else 0
+        return max(min(term_ns // 5, term_ns // 3 - least_gap_ns(term_ns), USUAL_GRACE_NS), 0)
 
     def resume_root(self) -> int:
         return math.ceil(math.sqrt(self.resume_within_ns / (RESUME_UNIT_MS * MS)))
@@ -56,6 +69,7 @@ class Context:
     now_ns: int = 0  # a local clock that never steps
     tai_ns: int = 0  # an estimate, for the nodes' statistics
     separate_holds: bool = True  # false once a node has lacked that feature
+    admission: Admission = Admission.OPEN
     has_changed_term: bool = False  # so renewals state it
     datagrams: list[tuple[Endpoint, bytes]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)

@@ -6,7 +6,7 @@ from ..addresses import Endpoint
 from ..wire import Op, Status
 from .audit import Audit
 from .call import local_reply
-from .context import MS, NEVER, Context
+from .context import MS, NEVER, Admission, Context
 from .grace_term import GraceTerm
 from .link import Link
 from .locking import Locking
@@ -59,6 +59,10 @@ class Core:
         operation.claims = (hold.claim,)
         self._locking.release(operation)
 
+    def set_admission(self, admission: Admission) -> None:
+        if admission is not self.context.admission:
+            self._operations.set_admission(admission)
+
     def close(self) -> None:
         if not self._is_closing and self.router.map.version and self._may_tell():
             self._farewell = Farewell(self.context, will_of(self.context, self.router))
@@ -88,6 +92,8 @@ class Core:
         self._change_identity_if_free()
         wake_ns = min(self._locking.early.step(), self.router.step())
         for link in list(self.router.links.values()):
+            if link.session and self._holds.by_token and self._holds.attachment_of(link.session).holds:
+                link.session.keep_grace()
             wake_ns = min(wake_ns, link.send())
         return min(wake_ns, self._holds.due_ns, self._operations.due_ns())
 

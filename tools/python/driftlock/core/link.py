@@ -161,13 +161,18 @@ class Link:
                     self._listener.lock_revoked(reply.token)
         self.check_lease()
 
+    def _is_same_node(self, opened: Opened) -> bool:
+        """A node that has lost its state may have the same epoch again."""
+        session = self.session
+        return session is not None and session.epoch == opened.epoch and session.service in (0, opened.service)
+
     def _take_opening(self, outcome: Opened | Status) -> None:
         now_ns, hurried, self._opening = self._context.now_ns, self._context.settings.hurried, None
         if isinstance(outcome, Status):
             self.refusal = outcome
             pause_ns = min(_REFUSED_MIN_NS + (now_ns - self._opening_since_ns) // 8, _REFUSED_MAX_NS)
             self._may_open_ns = now_ns + (hurried(pause_ns) if outcome == Status.NOT_READY else pause_ns)
-        elif self.session and self.session.epoch == outcome.epoch and self._listener.holds_locks():
+        elif self._is_same_node(outcome) and self._listener.holds_locks():
             self._may_open_ns = now_ns + hurried(_REFUSED_MAX_NS)  # no restart: an unsigned error must cost no lock
         else:
             if self.session:

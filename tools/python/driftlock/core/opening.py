@@ -23,6 +23,7 @@ class Opened(NamedTuple):
     client_key: ClientKey
     life: int
     round_trip_ns: int = 0
+    service: int = 0  # see protocol.CookieReply
 
 
 class Opening:
@@ -31,6 +32,7 @@ class Opening:
         self.unanswered: int = former.unanswered if former else 0  # opens since the last cookie
         self.opens_for_cookie = 0  # if the first open was answered, its repeats do not count
         self._first_nonce: int | None = None
+        self._service = 0
         self._nonce, self._cookie = context.identity + context.random(8), bytes(16)
         self._share = KeyShare(context.random(32)) if self._key.encrypt else None
         self._sent_ns: dict[int, int] = {}  # by the datagram's nonce
@@ -63,6 +65,7 @@ class Opening:
         if reply.status == Status.COOKIE:
             if reply.cookie != self._cookie:
                 self._cookie, self.due_ns = reply.cookie, self._context.now_ns
+                self._service = protocol.CookieReply.unpack(parsed[1]).service
                 self.opens_for_cookie, self.unanswered = 1 if nonce == self._first_nonce else self.unanswered, 0
             return None
         if reply.status == Status.DENIED and not self._share:
@@ -75,7 +78,7 @@ class Opening:
         aes_gcm = bool(reply.features & protocol.USES_AES_GCM)
         return Opened(reply, self._share.agree(key, wire.public_key_of(parsed[1]), aes_gcm) if self._share else key,
                       header.epoch, lease, self._key, int.from_bytes(self._nonce[:8], "little"),
-                      self._context.now_ns - sent_ns)
+                      self._context.now_ns - sent_ns, self._service)
 
     def _retry_encrypted(self) -> Status | None:
         try:

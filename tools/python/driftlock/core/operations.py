@@ -10,11 +10,12 @@ from typing import Protocol
 from ..protocol import FROM_PLACE, MAY_PARK, WAITED_BEFORE
 from ..wire import Op, Reply, Status
 from .call import ASK_AGAIN, MAY_WAIT, UNNUMBERED, Call, Fields, local_reply
-from .context import MS, NEVER, Context
+from .context import MS, NEVER, Admission, Context
 from .link import Link
 from .operation import Operation
 from .router import Router
 
+_ACQUIRES = Op.ACQUIRE, Op.ACQUIRE_GROUP
 _PAUSE_MIN_NS = 2 * MS
 _PAUSE_MAX_NS = 250 * MS
 
@@ -68,6 +69,15 @@ class Operations:
             if operation.attempt is None or operation.attempt[0] is not self._link_for(operation):
                 self.send_again(operation)
 
+    def set_admission(self, admission: Admission) -> None:
+        """SHUT also ends every wait for a lock or for its change."""
+        self._context.admission = admission
+        for operation in list(self.active):
+            if admission is Admission.SHUT and (operation.op in _ACQUIRES or operation.wait_ns):
+                self.finish(operation, local_reply(Status.SESSION_ENDED))
+            elif operation.op in _ACQUIRES and operation.attempt is None:
+                self.send_again(operation)
+
     def step(self) -> None:
         while self.due_ns() <= self._context.now_ns:
             operation = heapq.heappop(self._timers)[2]
@@ -104,6 +114,9 @@ class Operations:
         return self._router.owner_of(operation.claims[0].slot)
 
     def _send(self, operation: Operation) -> None:
+        if self._context.admission is not Admission.OPEN and operation.op in _ACQUIRES:
+            is_shut = self._context.admission is Admission.SHUT
+            return self.finish(operation, local_reply(Status.SESSION_ENDED)) if is_shut else self._pause(operation)
         if not self._rules.may_send(operation) or (link := self._link_for(operation)) is None:
             return self._pause(operation)
         waits = self._context.now_ns < operation.wait_until_ns

@@ -28,7 +28,8 @@ class Session:
     def __init__(self, context: Context, opened: Opened) -> None:
         self._context, self._key = context, opened.key
         self.id, self.features, self.term_ns = opened.reply.session_id, opened.reply.features, opened.reply.term_ns
-        self.epoch, self.lease = opened.epoch, opened.lease
+        self.epoch, self.service, self.lease = opened.epoch, opened.service, opened.lease
+        self.grace_ns = context.settings.grace_ns(self.term_ns)  # any thread may read it
         self.client_key, self.hold_max_ns = opened.client_key, opened.reply.hold_max_ms * MS
         self.map_version = 0  # the newest that the node has reported
         self.calls: dict[Call, None] = {}  # in flight
@@ -46,6 +47,7 @@ class Session:
         self._own_calls: deque[Call] = deque()
         self._heard_loss = 0  # a token; the next renewal acknowledges it
         self._renew_ns = self._next_renewal(3)
+        self._answered_ns = context.now_ns  # the last renewal
 
     def free_slot(self) -> int | None:
         try:
@@ -84,6 +86,13 @@ class Session:
 
     def renew_by(self, at_ns: int) -> None:
         self._renew_ns = min(self._renew_ns, at_ns)
+
+    def keep_grace(self) -> None:
+        """For a session with locks: it outlasts an outage of two thirds of the term, and then still has its grace."""
+        if self.grace_ns and self.slots[_OWN_SLOT] is None:
+            plain_ns = self._context.settings.plain_term_ns(self.term_ns)
+            self.renew_by(max(self.lease.until_ns - self.term_ns + plain_ns // 3 - self.grace_ns,
+                              self._answered_ns + max(plain_ns // 20, least_gap_ns(plain_ns))))
 
     def close(self) -> None:
         """Prefers the request slot of the next acquire. If a copy of this process has used that, the node refuses."""
@@ -201,7 +210,8 @@ class Session:
 
     def _take_renewal(self, reply: protocol.RenewReply) -> None:
         is_renewed = reply.status == Status.OK
-        self.term_ns = reply.term_ns or self.term_ns
+        self.term_ns, self._answered_ns = reply.term_ns or self.term_ns, self._context.now_ns
+        self.grace_ns = self._context.settings.grace_ns(self.term_ns)
         self._renew_ns = min(self._renew_ns, self._next_renewal(3 if is_renewed else 10))
         if is_renewed and reply.cannot_resume != self._cannot_resume:
             self._cannot_resume = not self._cannot_resume
