@@ -40,7 +40,7 @@ export interface LockOptions {
   permits?: number;
   /** Gives a semaphore that is in use with another size this `size`. */
   resize?: boolean;
-  /** For `request`: `lock.signal` aborts this long before another client can get the lock; 0 by default. */
+  /** For `request`: `lock.signal` aborts this long before another client can get the lock; 1,000 by default. */
   grace?: number;
   /** The lock stays taken for this time after its grant, even if the program ends. */
   holdMin?: number;
@@ -139,10 +139,11 @@ export class LockManager implements AsyncDisposable {
   extendKept(handle: string, duration: number): Promise<void>;
   releaseKept(handle: string): Promise<void>;
   /**
-   * Ends all waits and watches, and releases all locks. It first aborts the signals of running callbacks, and waits for
-   * those for their grace or `timeout`, whichever is longer. If a callback awaits it, the close follows that callback.
+   * Ends all waits and watches, and aborts the signals of all locks. A lock stays taken until its callback or its `using`
+   * block ends. Any other lock is released after `timeout`, unless the program releases it earlier. This call waits for
+   * callbacks, for their grace or `timeout`; if a callback awaits it, it does not. `abandon` releases all locks at once.
    */
-  close(): Promise<void>;
+  close(options?: { abandon?: boolean }): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 

@@ -81,7 +81,6 @@ napi_value connect(Arguments& given) {
   const std::string description = given.take_string();
   driftlock_options options{};
   options.size = sizeof(options);
-  options.use_environment = 1;
   options.client_id = given.take_bigint();
   const int namespace_id = given.take_integer<int>();  // negative: the program names none
   options.names_namespace = namespace_id >= 0 ? 1 : 0;
@@ -105,9 +104,11 @@ napi_value connect(Arguments& given) {
 
 napi_value close(Arguments& given) {
   const Call call(given);
-  return in_thread(given, [call, session = given.take_external<driftlock_client>()] {
+  const Session session = given.take_external<driftlock_client>();
+  return in_thread(given, [call, session, releases_all = given.take_integer<int>() != 0] {
+    if (releases_all) driftlock_work_abandon(session.get());
     const int outcome = driftlock_close(session.get());
-    call.loop->remove(session);
+    if (releases_all) call.loop->remove(session);
     call.answer(outcome);
   });
 }

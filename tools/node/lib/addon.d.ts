@@ -8,7 +8,7 @@ export interface Addon {
   keepAlive(isNeeded: number): void;
   connect(call: number, server: string, keyFile: string, description: string, clientId: bigint, namespace: number,
     term: number, timeout: number, lockDelay: number, resumeWithin: number, earlyGrants: number): void;
-  close(call: number, session: Session): void;
+  close(call: number, session: Session, releasesAll: number): void;
   acquire(call: number, session: Session, name: string, mode: number, permits: number, size: number, wait: number,
     holdMin: number, holdMax: number, standsBy: number, resizes: number, grace: number): bigint;
   acquireGroup(call: number, session: Session, mode: number, wait: number, count: number, ...names: string[]): Stop;

@@ -1,5 +1,6 @@
 // Checks what a program passes, with the errors of the Web Locks API where that has one.
 "use strict";
+const { isGeneratorFunction, isGeneratorObject } = require("node:util").types;
 
 const NAME_BYTES_MAX = 1024;
 const UINT16_MAX = 65535;
@@ -9,6 +10,7 @@ const SEMAPHORE = 2;
 const GROUP_MAX = 16;
 // Only a limited wait covers the storing of a least hold. The signal is the real limit; this is 30 years.
 const UNTIL_ABORT = 1e12;
+const RUNS_LATER = "a generator would run after the release: iterate it within the callback, or let it acquire() the lock";
 
 /** @param {string} message */
 function notSupported(message) {
@@ -81,7 +83,14 @@ function abortSignal(given) {
 function optionsAndCallback(rest) {
   const [options, callback] = rest.length > 1 ? rest : [undefined, rest[0]];
   if (typeof callback !== "function") throw new TypeError("the last argument must be a function");
+  if (isGeneratorFunction(callback)) throw new TypeError(RUNS_LATER);
   return [/** @type {T} */ (options), /** @type {(lock: any) => any} */ (callback)];
+}
+
+/** @param {unknown} result What a callback has returned. */
+function finished(result) {
+  if (isGeneratorObject(result)) throw new TypeError(RUNS_LATER);
+  return result;
 }
 
 /**
@@ -146,4 +155,4 @@ function clientSettings(options) {
   };
 }
 
-module.exports = { MODES, abortSignal, bytes, clientSettings, dictionary, duration, lockName, lockRequest, optionsAndCallback, text };
+module.exports = { MODES, abortSignal, bytes, clientSettings, dictionary, duration, finished, lockName, lockRequest, optionsAndCallback, text };

@@ -16,16 +16,30 @@ const RESUME_POLL_MS = 2;
  * @typedef {object} Owner
  * @property {LockError} [closed] Set by close().
  * @property {Set<Lock>} watched The locks whose signals have not aborted.
+ * @property {Set<import("./addon.js").Hold>} scoped The holds that a callback or a `using` block will release.
+ * @property {Set<import("./addon.js").Hold>} bare The other holds that the program may still release.
+ * @property {() => void} [onRelease]
  */
 
 /** @type {Set<import("./addon.js").Hold>} Has each hold until its release, so that the collector ends none. */
 const unreleased = new Set();
-/** @type {FinalizationRegistry<{hold: import("./addon.js").Hold, name: string}>} */
-const forgotten = new FinalizationRegistry(({ hold, name }) => {
+/** @type {FinalizationRegistry<{hold: import("./addon.js").Hold, name: string, owner: Owner}>} */
+const forgotten = new FinalizationRegistry(({ hold, name, owner }) => {
+  leave(owner, hold);
   if (!unreleased.has(hold)) return;
   if (!addon.isLost(hold)) process.emitWarning(`the lock ${name} was forgotten without release(); it stays held`, "DriftlockWarning");
   else unreleased.delete(hold);
 });
+
+/**
+ * @param {Owner} owner
+ * @param {import("./addon.js").Hold} hold
+ */
+function leave(owner, hold) {
+  owner.scoped.delete(hold);
+  owner.bare.delete(hold);
+  owner.onRelease?.();
+}
 
 /** @implements {PublicLock} */
 class Lock {
@@ -62,6 +76,7 @@ class Lock {
     this.#token = addon.token(hold);
     this.#owner = owner;
     unreleased.add(hold);
+    owner.scoped.add(hold);
   }
 
   get name() {
@@ -146,8 +161,10 @@ class Lock {
     return this.#released;
   }
 
-  [Symbol.asyncDispose]() {
-    return this.release();
+  // A `using` declaration reads this when its block begins.
+  get [Symbol.asyncDispose]() {
+    if (#hold in this && this.#owner.bare.delete(this.#hold)) this.#owner.scoped.add(this.#hold);
+    return Lock.prototype.release;
   }
 
   [Symbol.for("nodejs.util.inspect.custom")]() {
@@ -179,11 +196,17 @@ class Lock {
     lock.#released = Promise.resolve();
     unreleased.delete(lock.#hold);
     addon.decline(lock.#hold);
+    leave(lock.#owner, lock.#hold);
   }
 
-  /** @param {Lock} lock */
-  static warnIfForgotten(lock) {
-    forgotten.register(lock, { hold: lock.#hold, name: lock.name });
+  /**
+   * Leaves the release to the program.
+   * @param {Lock} lock
+   */
+  static handOver(lock) {
+    lock.#owner.scoped.delete(lock.#hold);
+    lock.#owner.bare.add(lock.#hold);
+    forgotten.register(lock, { hold: lock.#hold, name: lock.name, owner: lock.#owner });
   }
 
   /**
@@ -224,6 +247,8 @@ class Lock {
     } catch (error) {
       // Without an answer the lock was still held until now.
       if (!hasCode(error, "no_answer")) throw this.#lost();
+    } finally {
+      leave(this.#owner, this.#hold);
     }
   }
 

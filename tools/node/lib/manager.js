@@ -13,6 +13,8 @@ const { isAwaitedByWork, workUnderDriftlock } = require("./work.js");
 /** @typedef {import("../index.js").LockOptions} LockOptions */
 
 const ELECTION_GRACE_MS = 1000;
+const USUAL_TIMEOUT_MS = 5000;
+const TIMER_MAX_MS = 2 ** 31 - 1;
 const closedError = () => new LockError("closed", "this lock manager is closed");
 
 /**
@@ -31,7 +33,7 @@ class LockManager {
   /** @type {Promise<void> | undefined} */
   #closed;
   /** @type {import("./lock.js").Owner} */
-  #owner = { watched: new Set() };
+  #owner = { watched: new Set(), scoped: new Set(), bare: new Set() };
   /** @type {Set<(reason: unknown) => void>} Each ends one wait. */
   #waits = new Set();
   #callbacks = 0;
@@ -75,7 +77,11 @@ class LockManager {
     const request = check.lockRequest(name, options);
     if (request.grace) throw new TypeError("only a callback has a grace: use request()");
     const locks = await this.#acquire(request);
-    locks.forEach(Lock.warnIfForgotten);
+    if (this.#owner.closed) {
+      locks.forEach(Lock.decline);
+      throw this.#owner.closed;
+    }
+    locks.forEach(Lock.handOver);
     return shaped(locks, request);
   }
 
@@ -133,8 +139,16 @@ class LockManager {
     await askInThread((call) => addon.releaseKept(call, session, given));
   }
 
-  async close() {
+  /** @param {{abandon?: boolean}} [options] */
+  async close(options) {
+    const { abandon } = check.dictionary(options);
     this.#closed ??= this.#close();
+    if (abandon) {
+      this.#owner.scoped.clear();
+      this.#owner.bare.clear();
+      this.#owner.onRelease?.();
+      await this.#releaseAll();
+    }
     if (this.#callbacks === 0 || !(await isAwaitedByWork())) await this.#closed;
   }
 
@@ -148,7 +162,38 @@ class LockManager {
     for (const end of this.#waits) end(reason);
     for (const lock of this.#owner.watched) Lock.end(lock, reason);
     const session = await this.#session?.catch(() => undefined);
-    if (session) await ask((call) => addon.close(call, session));
+    if (!session) return;
+    const { scoped, bare } = this.#owner;
+    // The library waits for callbacks. Nothing tells whether the program will release a bare lock, so it gets some time.
+    await Promise.all([
+      ask((call) => addon.close(call, session, 0)),
+      this.#until(() => bare.size === 0, this.#settings.timeout || USUAL_TIMEOUT_MS),
+    ]);
+    if (scoped.size === 0) await this.#releaseAll();
+    else this.#owner.onRelease = () => void (scoped.size === 0 && this.#releaseAll());
+  }
+
+  async #releaseAll() {
+    const session = await this.#session?.catch(() => undefined);
+    if (session) await ask((call) => addon.close(call, session, 1));
+  }
+
+  /**
+   * Waits until a release has made `isMet` true, for `limit` milliseconds at most.
+   * @param {() => boolean} isMet
+   * @param {number} limit
+   * @returns {Promise<void>}
+   */
+  #until(isMet, limit) {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, Math.min(limit, TIMER_MAX_MS));
+      this.#owner.onRelease = () => {
+        if (!isMet()) return;
+        clearTimeout(timer);
+        resolve();
+      };
+      this.#owner.onRelease();
+    });
   }
 
   /**
@@ -158,7 +203,7 @@ class LockManager {
   async #work(callback, granted) {
     ++this.#callbacks;
     try {
-      return await workUnderDriftlock(() => callback(granted));
+      return check.finished(await workUnderDriftlock(() => callback(granted)));
     } finally {
       --this.#callbacks;
     }

@@ -14,6 +14,20 @@ impl Command {
         io::stdout().write_all(line.as_bytes()).unwrap();
     }
 
+    fn connect(&self) -> Result<Client> {
+        let number = |name| env::var(name).ok().map(|text| text.parse().unwrap());
+        let config = Config {
+            server: self.0[2].trim_matches('-').into(),
+            key_file: env::var("CODE_KEY_FILE").unwrap_or_default().into(),
+            client_id: number("CODE_CLIENT_ID").map_or(0, u64::from),
+            namespace: number("CODE_NAMESPACE").unwrap_or(Config::UNSET_NAMESPACE),
+            term: self.time(0),
+            timeout: self.time(1),
+            ..Config::default()
+        };
+        Client::connect_resuming(&config, self.time(2))
+    }
+
     fn close(&self, client: &Client) {
         client.close().unwrap();
         self.say("closed");
@@ -42,6 +56,16 @@ impl Command {
                 let _closed = candidate.lead(&self.0[2], |lock| self.work(client, lock));
                 self.say("over");
             }
+            "hold" => {
+                if let Ok(lock) = client.lock(&self.0[2]) {
+                    self.work(client, &lock);
+                }
+                self.say("over");
+            }
+            "abandon" => {
+                client.abandon().unwrap();
+                self.say("closed");
+            }
             "wait" => {
                 let client = client.with_hold_min(self.time(1));
                 let lock = client.acquire(&self.0[2], Mode::Exclusive, Wait::For(self.time(0)));
@@ -57,25 +81,24 @@ impl Command {
     }
 }
 
-fn main() -> Result<()> {
+fn main() {
     let mut clients = HashMap::new();
     for line in io::stdin().lines() {
         let command = Command(line.unwrap().split(' ').map(String::from).collect());
         if command.0[0] == "open" {
-            let config = Config {
-                server: command.0[2].clone(),
-                key_file: env::var("DRIFTLOCK_KEY_FILE").unwrap().into(),
-                term: command.time(0),
-                timeout: command.time(1),
-                ..Config::default()
-            };
-            let client = Client::connect_resuming(&config, command.time(2))?;
-            clients.insert(command.0[1].clone(), client);
-            command.say("opened");
+            match command.connect() {
+                Ok(client) => {
+                    clients.insert(command.0[1].clone(), client);
+                    command.say("opened");
+                }
+                Err(error) => {
+                    eprintln!("{error}");
+                    command.say("refused");
+                }
+            }
         } else {
             let client = clients[&command.0[1]].clone();
             thread::spawn(move || command.obey(&client));
         }
     }
-    Ok(())
 }

@@ -3,10 +3,10 @@ use std::{
     ffi::CString, mem, os::unix::ffi::OsStrExt, path::PathBuf, ptr, sync::Arc, time::Duration,
 };
 
-/// Where and how to connect. Unless `server` and `key_file` are both given, the environment fills in:
-/// `DRIFTLOCK_SERVER`, `DRIFTLOCK_KEY_FILE`, `DRIFTLOCK_CLIENT_ID` and `DRIFTLOCK_NAMESPACE`.
-/// Without `server`, `/etc/driftlock/client.toml` fills in what is still missing.
-#[derive(Debug, Clone, Default)]
+/// Where and how to connect. A setting that keeps its default comes from the environment
+/// (`DRIFTLOCK_SERVER`, `DRIFTLOCK_KEY_FILE`, `DRIFTLOCK_CLIENT_ID`, `DRIFTLOCK_NAMESPACE`), else from
+/// `/etc/driftlock/client.toml`. If `server` is given, that file's namespace does not apply.
+#[derive(Debug, Clone)]
 pub struct Config {
     /// `HOST:PORT`, or several with commas.
     pub server: String,
@@ -14,8 +14,8 @@ pub struct Config {
     pub key_file: PathBuf,
     /// Chooses an entry of a key file that has several.
     pub client_id: u64,
-    /// The namespace of all this client's locks.
-    pub namespace: u16,
+    /// The namespace of all this client's locks, 0 to 65535; or [`Config::UNSET_NAMESPACE`].
+    pub namespace: u32,
     /// The lease term wanted; zero takes the node's default.
     pub term: Duration,
     /// How long to wait for an answer; zero means 5 s.
@@ -26,6 +26,27 @@ pub struct Config {
     pub description: String,
     /// Lets the node grant a lock before it is asked for.
     pub early_grants: bool,
+}
+
+impl Config {
+    /// The default of [`Config::namespace`], which leaves the choice to the environment.
+    pub const UNSET_NAMESPACE: u32 = u32::MAX;
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            server: String::new(),
+            key_file: PathBuf::new(),
+            client_id: 0,
+            namespace: Self::UNSET_NAMESPACE,
+            term: Duration::ZERO,
+            timeout: Duration::ZERO,
+            lock_delay: Duration::ZERO,
+            description: String::new(),
+            early_grants: false,
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -88,6 +109,13 @@ impl Client {
             [] => ptr::null(),
             _ => text.as_ptr(),
         };
+        let namespace = match config.namespace {
+            Config::UNSET_NAMESPACE => None,
+            id => Some(
+                u16::try_from(id)
+                    .map_err(|_| Error::Invalid(format!("a namespace is 0 to 65535, not {id}")))?,
+            ),
+        };
         let options = sys::Options {
             size: mem::size_of::<sys::Options>(),
             server: or_null(&server),
@@ -95,16 +123,16 @@ impl Client {
             client_id: config.client_id,
             term_ns: nanoseconds(config.term),
             timeout_ns: nanoseconds(config.timeout),
-            namespace_id: config.namespace,
+            namespace_id: namespace.unwrap_or(0),
             on_event: None,
             user: ptr::null_mut(),
             lock_delay_ms: config.lock_delay.as_millis().try_into().unwrap_or(u32::MAX),
             description: description.as_ptr(),
             early_grants: config.early_grants.into(),
-            use_environment: (or_null(&server).is_null() || or_null(&key_file).is_null()).into(),
+            use_environment: 0,
             slots: 0,
             lazy: lazy.into(),
-            names_namespace: 0,
+            names_namespace: namespace.is_some().into(),
             resume_within_ns: nanoseconds(resume_within),
         };
         let mut raw = ptr::null_mut();
@@ -120,12 +148,19 @@ impl Client {
         })
     }
 
-    /// Ends all waits and releases all locks, of all clones, blocking. It first tells leaders to stop,
-    /// and waits for them for their grace or [`Config::timeout`], whichever is longer. If a leader
-    /// calls it, it returns at once, and the close follows that leader's work.
+    /// Ends the waits of all clones, and makes [`Lock::is_held`] false. Each lock stays taken until it
+    /// is dropped, or its leader has returned. This call waits for leaders, for their grace or
+    /// [`Config::timeout`], whichever is longer. If a leader calls it, it returns at once.
     pub fn close(&self) -> Result<()> {
         // SAFETY: the call frees nothing.
         check(unsafe { sys::driftlock_close(self.raw()) })
+    }
+
+    /// Closes, and releases all locks at once, even if work still runs under them.
+    pub fn abandon(&self) -> Result<()> {
+        // SAFETY: the call frees nothing.
+        unsafe { sys::driftlock_work_abandon(self.raw()) };
+        self.close()
     }
 
     pub(crate) fn raw(&self) -> *mut sys::Client {

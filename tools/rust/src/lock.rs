@@ -116,8 +116,8 @@ impl Lock {
         unsafe { sys::driftlock_token(self.raw) }
     }
 
-    /// True until a node might grant the lock to another client. Once false, it is true again only
-    /// if the lock is resumed.
+    /// True until a grace before a node might grant the lock to another client. Once false, it is
+    /// true again only if the lock is resumed.
     pub fn is_held(&self) -> bool {
         unsafe { sys::driftlock_still_held(self.raw) != 0 }
     }

@@ -88,6 +88,7 @@ extern "C" {
     pub fn driftlock_last_refusal() -> *const c_char;
     pub fn driftlock_outcome_name(outcome: c_int) -> *const c_char;
     pub fn driftlock_connect(options: &Options, client: &mut *mut Client) -> c_int;
+    pub fn driftlock_work_abandon(client: *mut Client);
     pub fn driftlock_close(client: *mut Client) -> c_int;
     pub fn driftlock_disconnect(client: *mut Client);
     pub fn driftlock_acquire(

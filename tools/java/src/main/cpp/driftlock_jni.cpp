@@ -137,7 +137,6 @@ JNIEXPORT jlong Java_driftlock_Native_connect(JNIEnv* env, jclass native, jbyteA
                          string_of(env, description)};
   driftlock_options options{};
   options.size = sizeof(options);
-  options.use_environment = 1;
   options.server = null_if_empty(texts[0]);
   options.key_file = null_if_empty(texts[1]);
   options.description = null_if_empty(texts[2]);
@@ -157,6 +156,10 @@ JNIEXPORT jlong Java_driftlock_Native_connect(JNIEnv* env, jclass native, jbyteA
 
 JNIEXPORT void Java_driftlock_Native_close(JNIEnv* env, jclass native, jlong client) {
   check(env, native, driftlock_close(pointer<driftlock_client>(client)));
+}
+
+JNIEXPORT void Java_driftlock_Native_abandon(JNIEnv*, jclass, jlong client) {
+  driftlock_work_abandon(pointer<driftlock_client>(client));
 }
 
 JNIEXPORT void Java_driftlock_Native_disconnect(JNIEnv*, jclass, jlong client) {
@@ -245,7 +248,7 @@ JNIEXPORT jboolean Java_driftlock_Native_release(JNIEnv*, jclass, jlong address)
   auto* const lock = pointer<driftlock_lock>(address);
   const bool was_held = driftlock_still_held(lock) != 0;
   const int outcome = driftlock_release(lock);
-  return was_held && (outcome == DRIFTLOCK_OK || outcome == DRIFTLOCK_NO_ANSWER);
+  return outcome == DRIFTLOCK_OK || (was_held && outcome == DRIFTLOCK_NO_ANSWER);
 }
 
 JNIEXPORT void Java_driftlock_Native_decline(JNIEnv*, jclass, jlong lock) {

@@ -104,17 +104,23 @@ public final class Client implements AutoCloseable {
     names.addAll(shared);
     byte[][] keys = names.stream().map(Arguments::name).toArray(byte[][]::new);
     long waitNanos = Arguments.waitNanos(wait);
-    return unlessInterrupted(Threads.callInterruptibly(stop -> session.use(client -> {
+    Optional<LeaseGroup> group = Threads.callInterruptibly(stop -> session.use(client -> {
       long[] locks = new long[keys.length];
       if (!Native.acquireGroup(client, keys, modes, waitNanos, stop, locks)) {
         return Optional.empty();
       }
       List<Lease> leases = new ArrayList<>();
       for (int i = 0; i < locks.length; i++) {
-        leases.add(Lease.of(session, names.get(i), locks[i]).orElseThrow());
+        Lease.of(session, names.get(i), locks[i]).ifPresent(leases::add);
+      }
+      if (leases.size() < locks.length) {
+        leases.forEach(Lease::decline);
+        return Optional.empty();
       }
       return Optional.of(new LeaseGroup(List.copyOf(leases)));
-    })));
+    }));
+    group.ifPresent(taken -> taken.leases().forEach(Lease::setTaker));
+    return unlessInterrupted(group);
   }
 
   /**
@@ -175,21 +181,32 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Ends all waits and watches, and releases all locks: their holders find them lost. It first waits for leaders and
-   * scheduled jobs, for their grace or the client's timeout, whichever is longer. If one of them calls it, it returns
-   * at once, and the close follows that work.
+   * Ends all waits and watches, and makes {@link Lease#isHeld} false. Once leaders and scheduled jobs have returned, and
+   * other threads have closed their leases, it releases the locks that are left. It waits for that, for the client's
+   * timeout or a leader's grace, and the close then follows the work. If a leader or a job calls it, it returns at once.
    */
   @Override
   public void close() {
-    session.close();
+    session.close(false);
+  }
+
+  /** Like {@link #close}, but releases all locks at once, even if work still runs under them. */
+  public void abandon() {
+    session.close(true);
   }
 
   static DriftlockException endedWait(String name) {
     return new DriftlockException("cancelled", "the node has ended the wait for " + name);
   }
 
-  /** A platform thread sends and receives by itself. A virtual thread parks, so it needs no carrier meanwhile. */
   Optional<Lease> take(String name, LockOptions options, long waitNanos, boolean isInterruptible) {
+    Optional<Lease> lease = await(name, options, waitNanos, isInterruptible);
+    lease.ifPresent(Lease::setTaker);
+    return lease;
+  }
+
+  /** A platform thread sends and receives by itself. A virtual thread parks, so it needs no carrier meanwhile. */
+  private Optional<Lease> await(String name, LockOptions options, long waitNanos, boolean isInterruptible) {
     if (Threads.isVirtual()) {
       Waits.Wait wait = waits.start(name, options, waitNanos);
       return isInterruptible ? Threads.await(wait.result, wait::cancel) : Threads.join(wait.result);

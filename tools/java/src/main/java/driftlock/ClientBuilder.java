@@ -99,6 +99,6 @@ public final class ClientBuilder {
   public Client connect() {
     long client = Threads.call(() -> Native.connect(server, keyFile, description, clientId, namespace,
         termNanos, timeoutNanos, lockDelayMillis, resumeWithinNanos, earlyGrants, lazy));
-    return new Client(new Session(client, reportHeap));
+    return new Client(new Session(client, reportHeap, timeoutNanos));
   }
 }

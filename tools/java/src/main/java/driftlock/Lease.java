@@ -45,9 +45,17 @@ public final class Lease implements AutoCloseable {
     RELEASES.get();
   }
 
-  /** The caller has entered the session. */
+  /** The caller has entered the session. Empty if there is no lock, or if a close may have missed it. */
   static Optional<Lease> of(Session session, String name, long lock) {
-    return lock == 0 ? Optional.empty() : Optional.of(new Lease(session, name, lock));
+    if (lock == 0) {
+      return Optional.empty();
+    }
+    Lease lease = new Lease(session, name, lock);
+    if (session.isClosed()) {
+      lease.decline();
+      return Optional.empty();
+    }
+    return Optional.of(lease);
   }
 
   /** Returns the lock's name. */
@@ -62,10 +70,15 @@ public final class Lease implements AutoCloseable {
   }
 
   /**
-   * Returns false from the moment at which a node might grant the lock to another client. For a leader it is
-   * false as soon as the leader must stop. It makes no system call.
+   * Returns false from a grace before a node might grant the lock to another client, and once the client closes. It
+   * makes no system call.
    */
   public boolean isHeld() {
+    forgotten.noteCheck();
+    return mayBeginStep();
+  }
+
+  private boolean mayBeginStep() {
     return !session.isClosed() && read(Native::isHeld, false);
   }
 
@@ -80,7 +93,7 @@ public final class Lease implements AutoCloseable {
     return false;
   }
 
-  /** Returns how long the lock is sure to be held without another renewal. */
+  /** Returns how long {@link #isHeld} is sure to be true without another renewal. */
   public Duration remaining() {
     return Duration.ofNanos(isHeld() ? read(Native::remainingNanos, 0L) : 0);
   }
@@ -185,9 +198,9 @@ public final class Lease implements AutoCloseable {
       return true;
     }
     try {
-      return Threads.call(() -> Native.release(held)) && !session.isClosed();
+      return Threads.call(() -> Native.release(held));
     } finally {
-      session.leave();
+      session.leave(forgotten);
     }
   }
 
@@ -196,15 +209,21 @@ public final class Lease implements AutoCloseable {
     long held = detach();
     if (held != 0) {
       Native.decline(held);
-      session.leave();
+      session.leave(forgotten);
     }
   }
 
   /** Returns false if this thread must not begin its work. Otherwise a close of the client waits for the release. */
   boolean beginWork(long graceNanos, boolean stepsDown) {
+    forgotten.setTaker(null);
     worker = Thread.currentThread();
     session.workers.add(worker);
     return read(held -> Native.beginWork(held, graceNanos, stepsDown), false) && !session.isClosed();
+  }
+
+  /** A close by this thread then releases the lock, unless another thread checks it. */
+  void setTaker() {
+    forgotten.setTaker(Thread.currentThread());
   }
 
   void setUnseen(boolean isSo) {
@@ -280,8 +299,8 @@ public final class Lease implements AutoCloseable {
   }
 
   private void checkUntilEnd() {
-    if (isHeld()) {
-      long nanos = Math.min(remaining().toNanos(), CHECK_EVERY_NANOS);
+    if (mayBeginStep()) {
+      long nanos = Math.min(read(Native::remainingNanos, 0L), CHECK_EVERY_NANOS);
       Threads.TIMER.schedule(this::checkUntilEnd, nanos, TimeUnit.NANOSECONDS);
     } else {
       ended.getAndSet(null).completeAsync(() -> null, Threads.POOL);

@@ -20,6 +20,9 @@ final class Native {
 
   static native void close(long client);
 
+  /** Lets the close release all locks. It does not block. */
+  static native void abandon(long client);
+
   static native void disconnect(long client);
 
   static native long newStop();

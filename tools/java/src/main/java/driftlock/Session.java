@@ -2,8 +2,11 @@ package driftlock;
 
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
@@ -12,16 +15,23 @@ import java.util.function.LongFunction;
 /** The library's client. It is freed once it is closed, and no call or lease uses it. */
 final class Session {
   static final System.Logger LOG = System.getLogger("driftlock");
+  private static final long USUAL_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   /** The threads that run work, for which a close waits. */
   final Queue<Thread> workers = new ConcurrentLinkedQueue<>();
   final Set<Forgotten> leases = ConcurrentHashMap.newKeySet();
+  /** After the close: the leases under which work may still run. */
+  private final Set<Forgotten> inUse = ConcurrentHashMap.newKeySet();
+  private final CompletableFuture<Void> released = new CompletableFuture<>();
+  private final long timeoutNanos;
   private final boolean reportsHeap;
   private final long client;
   private final AtomicLong users = new AtomicLong(1);
   private final AtomicBoolean closed = new AtomicBoolean();
+  private volatile boolean knowsUse; // the close has filled inUse
 
-  Session(long client, boolean reportsHeap) {
+  Session(long client, boolean reportsHeap, long timeoutNanos) {
+    this.timeoutNanos = timeoutNanos > 0 ? timeoutNanos : USUAL_TIMEOUT_NANOS;
     this.client = client;
     this.reportsHeap = reportsHeap;
     if (reportsHeap) {
@@ -78,22 +88,54 @@ final class Session {
     }
   }
 
-  void close() {
+  /** Call it after the library has had the release of a lease. */
+  void leave(Forgotten lease) {
+    leases.remove(lease);
+    inUse.remove(lease);
+    releaseIfUnused();
+    leave();
+  }
+
+  void close(boolean abandons) {
     boolean isFirst = closed.compareAndSet(false, true);
-    Runnable close = () -> {
-      useWhileClosing(Native::close);
-      if (isFirst) {
-        leases.forEach(Forgotten::dismiss);
-        leave();
+    if (isFirst) {
+      leases.stream().filter(Forgotten::mayBeInUse).forEach(inUse::add);
+      inUse.retainAll(leases); // some may have ended meanwhile
+      knowsUse = true;
+      if (reportsHeap) {
+        HeapReports.removeClient();
       }
-    };
-    if (isFirst && reportsHeap) {
-      HeapReports.removeClient();
     }
-    if (workers.contains(Thread.currentThread())) {
-      Threads.POOL.execute(close);
+    if (abandons) {
+      inUse.clear();
+    }
+    releaseIfUnused();
+    if (workers.contains(Thread.currentThread()) && !abandons) {
+      Threads.POOL.execute(() -> awaitClose(isFirst));
     } else {
-      close.run();
+      awaitClose(isFirst);
+    }
+  }
+
+  private void awaitClose(boolean isFirst) {
+    CompletableFuture<Void> limited = released.copy();
+    Future<?> limit = Threads.TIMER.schedule(() -> limited.complete(null), timeoutNanos, TimeUnit.NANOSECONDS);
+    useWhileClosing(Native::close); // ends the waits, and waits for work
+    limited.join();
+    limit.cancel(false);
+    if (released.isDone()) {
+      useWhileClosing(Native::close);
+    }
+    if (isFirst) {
+      leave();
+    }
+  }
+
+  private void releaseIfUnused() {
+    if (knowsUse && inUse.isEmpty() && !released.isDone()) {
+      useWhileClosing(Native::abandon);
+      leases.forEach(Forgotten::dismiss);
+      released.complete(null);
     }
   }
 
