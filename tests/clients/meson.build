@@ -27,6 +27,10 @@ scenarios_test = [files('scenarios_test.py'), driftlockd, driftlock_exe]
 usual_scenarios = scenarios_test + ['table', 'resuming', 'restart']
 test('scenarios', python, args: usual_scenarios, depends: workers,
   env: client_environment, kwargs: long_test, timeout: 900)
+foreach name : ['ordinary', 'precedence']
+  test(name, python, args: [files(name + '_test.py'), driftlockd, driftlock_exe], depends: workers,
+    env: client_environment, kwargs: long_test, timeout: 900)
+endforeach
 test('scenarios_when_busy', python, args: scenarios_test + 'busy', depends: workers, env: client_environment,
   suite: 'runtimes', is_parallel: false, timeout: 900)
 # The command has no client before it asks for its lock, so there is nothing to copy.

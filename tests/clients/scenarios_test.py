@@ -1,111 +1,14 @@
-"""Work under a lock follows one rule in every client: one table of scenarios by client. See workers.py.
+"""Work under a lock follows one rule in every client: one table of scenarios by client. See stage.py.
 
 usage: WORK=DIR [CLIENTS=a,b] scenarios_test.py DRIFTLOCKD DRIFTLOCK
 """
-import concurrent.futures
-import contextlib
 import os
-import selectors
-import socket
-import threading
 import time
 
 from harness import until
 from service import run_cases
-from workers import CLIENTS, OTHER_SYSTEMS, Journal, Worker, program
-
-LONG = 600_000  # milliseconds: longer than the test waits for anything
-RESTART_TERM = 15_000
-ERROR_BYTES = 48  # an error is a header alone
-
-
-class Path(contextlib.ExitStack):
-    """Another address of the node. It drops every datagram while `is_cut`."""
-
-    def __init__(self):
-        super().__init__()
-        self.is_cut, self._is_open, self.asked_at = False, True, 0
-        self.errors = []
-        self._selector = self.enter_context(selectors.DefaultSelector())
-        self._front, self._backs = self._socket(None), {}
-        self.address = f"127.0.0.1:{self._front.getsockname()[1]}"
-        self._thread = threading.Thread(target=self._relay)
-        self._thread.start()
-
-    def _socket(self, client):
-        made = self.enter_context(socket.socket(type=socket.SOCK_DGRAM))
-        made.bind(("127.0.0.1", 0))
-        self._selector.register(made, selectors.EVENT_READ, client)
-        return made
-
-    def _relay(self):
-        while self._is_open:
-            for key, _ in self._selector.select():
-                data, sender = key.fileobj.recvfrom(65536)
-                if self.is_cut:
-                    continue
-                if key.data:
-                    if len(data) == ERROR_BYTES:
-                        self.errors.append((data, key.data))
-                    self._front.sendto(data, key.data)
-                    continue
-                if sender not in self._backs:
-                    self._backs[sender] = self._socket(sender)
-                self.asked_at = time.monotonic()
-                self._backs[sender].sendto(data, ("127.0.0.1", 4780))
-
-    def repeat_errors(self):
-        for error, client in 3 * self.errors:
-            self._front.sendto(error, client)
-
-    def __exit__(self, *error):
-        self.is_cut, self._is_open = True, False
-        self._front.sendto(b"", self._front.getsockname())
-        self._thread.join()
-        return super().__exit__(*error)
-
-
-class Cell:
-    """One scenario for one client, with a lock and a path of its own."""
-
-    def __init__(self, service, journal, rival, worker, lock, path, meeting):
-        self.service, self.journal, self.rival, self.worker, self.path = service, journal, rival, worker, path
-        self.lock, self.who, self.meeting = lock, f"{lock}/worker", meeting
-
-    def use_own_process(self, *before):
-        self.worker = Worker(self.service, self.journal, self.worker.client, before)
-
-    def open(self, term=0, timeout=60_000, resume_within=0):
-        self.worker.say("open", self.who, self.path.address, term, timeout, resume_within)
-        self.expect("opened")
-
-    def lead(self, step, grace=0, hold_max=0, closes=0):
-        self.worker.say("lead", self.who, self.lock, step, grace, hold_max, closes)
-        self.expect("begin")
-
-    def close(self):
-        self.worker.say("close", self.who)
-
-    def expect(self, word, count=1):
-        self.journal.expect(self.who, word, count)
-
-    def outlast_restart(self):
-        """All cells of the round wait for one restart of the node. Its errors then arrive again for a whole term."""
-        token = self.rival.query(self.lock).token
-        self.meeting.wait(120)
-        until("the node sends an error", lambda: self.path.errors)
-        for _ in range(RESTART_TERM // 500):
-            time.sleep(0.5)
-            self.path.repeat_errors()
-        assert self.rival.query(self.lock).token == token, "it has lost its lock"
-        assert not self.journal.count(self.who, "told"), "it was told to stop"
-
-    def succeed(self):
-        """Another client works as soon as it can."""
-        with self.rival.lock(self.lock, wait=60):
-            self.journal.add(f"{self.lock}/rival", "begin")
-            self.journal.add(f"{self.lock}/rival", "end")
-        self.journal.check(self.lock)
+from stage import LONG, RESTART_TERM, play_rounds
+from workers import OTHER_SYSTEMS
 
 
 def cut_off_leader_stops_in_time(cell):
@@ -269,12 +172,17 @@ def leader_closes_its_client(cell):
 
 
 def close_has_a_limit(cell):
+    """The call returns, but the leader keeps its lock while it works. The command kills its job."""
     cell.open(term=LONG, timeout=0)
     cell.lead(step=LONG)
     cell.close()
     cell.expect("closed")
     cell.expect("told")
-    cell.rival.lock(cell.lock, wait=60).release()
+    if cell.worker.client == "command":
+        cell.rival.lock(cell.lock, wait=60).release()
+    else:
+        time.sleep(1)
+        assert cell.rival.query(cell.lock).holders == 1, "the lock is free while the leader works"
 
 
 def grace_follows_the_longest_hold(cell):
@@ -356,8 +264,6 @@ def namespace_in_code_wins(cell):
     cell.open(term=LONG)
     cell.lead(step=0)
     assert cell.rival.query(cell.lock).holders == 1, "it locks in another namespace"
-    # On a command line, an option overrides its variable in plain sight.
-    assert cell.worker.client == "command" or "DRIFTLOCK_NAMESPACE=7" in cell.worker.log.read_text(), "no warning"
 
 
 # The scenarios of one round run at once. Those that start processes do not run beside those that race with a lease.
@@ -370,7 +276,10 @@ ROUNDS = ((agent_replaces_a_killed_leader, namespace_in_code_wins),
 
 
 def case_table(service):
-    play_rounds(service, ROUNDS, limits__kept_max=1)
+    def fill_table(scenarios, rival):
+        if wait_covers_a_full_table in scenarios:
+            rival.lock("filler", hold_min=7).release()
+    play_rounds(service, ROUNDS, before=fill_table, limits__kept_max=1)
 
 
 def case_resuming(service):
@@ -379,7 +288,7 @@ def case_resuming(service):
 
 
 def case_restart(service):
-    play_rounds(service, [(leader_ignores_late_errors, leader_has_no_free_descriptor)], restarts=True)
+    play_rounds(service, [(leader_ignores_late_errors, leader_has_no_free_descriptor)], fault=service.restart)
 
 
 def case_busy(service):
@@ -388,45 +297,6 @@ def case_busy(service):
 
 def case_copies(service):
     play_rounds(service, [(copies_of_a_live_session, copies_of_an_ended_session)])
-
-
-def play_rounds(service, rounds, restarts=False, **settings):
-    """The cells of a round may wait for each other. With `restarts`, the node then restarts."""
-    clients = os.environ.get("CLIENTS", ",".join(CLIENTS)).split(",")
-    for client in clients:
-        program(client)
-    # A predictor that acts would ask for renewals, and so hide a leader that renews too late.
-    settings.update(lease__term_max_ms=2 * LONG, predict__mode="shadow")
-    service.start(**settings)
-    service.start_agent()
-    os.environ.update(DRIFTLOCK_AGENT="none", DRIFTLOCK_LIBRARY=f"{os.environ['WORK']}/../../hw/libdriftlock.so")
-    journal, rival = Journal(service), service.client(term=60, patience=60)
-    rival.lock("ready", wait=60).release()
-    workers = [Worker(service, journal, client) for client in clients]
-
-    def play(scenario, worker, meeting):
-        with Path() as path:
-            cell = Cell(service, journal, rival, worker, f"{scenario.__name__}.{worker.client}", path, meeting)
-            try:
-                scenario(cell)
-            finally:
-                cell.close() if cell.worker is worker else cell.worker.kill()
-
-    failures = []
-    print(" " * 32, *(f"{client:6}" for client in clients))
-    for scenarios in rounds:
-        if wait_covers_a_full_table in scenarios:
-            rival.lock("filler", hold_min=7).release()
-        meeting = threading.Barrier(len(scenarios) * len(workers),
-                                    (lambda: service.restart(**settings)) if restarts else None)
-        with concurrent.futures.ThreadPoolExecutor(meeting.parties) as pool:
-            rows = {each.__name__: [pool.submit(play, each, worker, meeting) for worker in workers]
-                    for each in scenarios}
-        for name, row in rows.items():
-            errors = {client: cell.exception() for client, cell in zip(clients, row, strict=True)}
-            print(f"{name:32}", *(("FAILED" if errors[each] else "ok").ljust(max(len(each), 6)) for each in clients))
-            failures += [f"{name}, {client}: {error!r}" for client, error in errors.items() if error]
-    assert not failures, "\n".join(failures + [each.log.read_text()[-1000:] for each in workers])
 
 
 if __name__ == "__main__":

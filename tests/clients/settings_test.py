@@ -110,11 +110,13 @@ def case_files_that_are_refused(service):
 def case_a_program_that_needs_no_file_is_only_warned(service):
     host = Host(service)
     host.file.write_text("server = 127.0.0.1")
+    chosen = {"DRIFTLOCK_SERVER": "127.0.0.2", "DRIFTLOCK_KEY_FILE": host.key, "DRIFTLOCK_NAMESPACE": 0}
     for program in host.libraries:
-        said = host.check_holds(program, {"DRIFTLOCK_SERVER": "127.0.0.2", "DRIFTLOCK_KEY_FILE": host.key})
+        said = host.check_holds(program, chosen)
         assert "client.toml:1: " in said, said
-        for only in "DRIFTLOCK_SERVER=127.0.0.2", f"DRIFTLOCK_KEY_FILE={host.key}":
-            host.check_refuses(["env", only, *program], "client.toml:1: ")
+        for missing in chosen:
+            others = [f"{name}={value}" for name, value in chosen.items() if name != missing]
+            host.check_refuses(["env", *others, *program], "client.toml:1: ")
 
 
 def case_a_command_without_a_lock_name_runs_nothing(service):

@@ -2,12 +2,20 @@
 
 A program reads commands from its input. ID names one of its clients, and times are in milliseconds (0: the default).
 
-    open ID SERVER TERM TIMEOUT RESUME      connects with the server, the key and namespace 0 named in code: `opened`
+    open ID SERVER TERM TIMEOUT RESUME      connects: `opened`, or `refused` with the reason in its log. Its code names
+                                            SERVER unless that is `-`, and whichever of CODE_KEY_FILE, CODE_CLIENT_ID
+                                            and CODE_NAMESPACE its environment has
     lead ID LOCK STEP GRACE HOLD_MAX CLOSES takes part in an election. A leader says `begin`, closes its client if
                                             CLOSES is 1, says `told` once it must stop, finishes its step, and says
                                             `end`. `over` is the end of the election
+    hold ID LOCK STEP GRACE 0 CLOSES        does a leader's work once, in the language's usual block; then `over`.
+                                            GRACE is for the command, which kills its job after that time
+    wrap ID LOCK STEP                       one step in a wrapped function that returns its work, instead of doing it
+    drop ID LOCK                            keeps only a lock's token, and runs the garbage collector: `granted`
+    pool ID LOCK                            tries a lock in a pool's process: `busy`, if the error names the holder
     wait ID LOCK LIMIT HOLD_MIN             waits for a lock, without a thread if it can: `granted` or `over`
     close ID                                `closed`
+    abandon ID                              closes, and gives up the work: `closed`
     busy ID - TIME                          leaves the language's runtime no capacity for that time: `idle`
 
 It answers with lines `ID WORD`. All programs append them to one file, so their order needs no clock."""
@@ -53,14 +61,21 @@ def program(client):
         return ["java", runtimes.QUICK_START, "-XX:-UsePerfData", "-cp", classes,
                 f"-Ddriftlock.native={WORK.parents[1]}/tools/portable", "Worker"]
     if client == "node":
-        return [*runtimes.node(WORK), SOURCES / "worker.mjs"]
+        return [*runtimes.node(WORK), "--expose-gc", SOURCES / "worker.mjs"]
     if client == "command":
         return [sys.executable, SOURCES / "command.py", sys.argv[2]]
     if client in ("c", "cpp"):
         return [WORK / f"worker_{client}"]
-    library = "none" if client == "pure-python" else WORK.parents[1] / "hw/libdriftlock.so"
+    library = "none" if client == "pure-python" else ""  # the default: by LD_LIBRARY_PATH
     return ["env", f"PYTHONPATH={TOP}/tools/python", f"DRIFTLOCK_LIBRARY={library}", sys.executable,
             SOURCES / "worker.py", client]
+
+
+def on_host(folder, **variables):
+    """Words before a program: it sees the folder's files in /etc, and its code names only what `variables` says."""
+    return ["unshare", "--mount", "sh", "-c", 'mount -t overlay overlay -o "lowerdir=$0:/etc" /etc && exec "$@"',
+            folder, "env", "-u", "CODE_KEY_FILE", "-u", "CODE_NAMESPACE",
+            *(f"{name}={value}" for name, value in variables.items())]
 
 
 class Journal:
@@ -119,7 +134,7 @@ class Worker:
             self._process = subprocess.Popen(
                 [*before, *program(client)], stdin=subprocess.PIPE, stderr=log, bufsize=0,
                 stdout=journal.pipe if client == "go-wine" else journal.file,
-                env={**os.environ, "DRIFTLOCK_KEY_FILE": str(service.folder / "client")})
+                env={**os.environ, "CODE_KEY_FILE": str(service.folder / "client"), "CODE_NAMESPACE": "0"})
         self._pid, self._snapshot, self._input = self._process.pid, None, None
         service.callback(self.kill)
 

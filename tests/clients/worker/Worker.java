@@ -1,4 +1,5 @@
 import driftlock.Client;
+import driftlock.ClientBuilder;
 import driftlock.DriftlockException;
 import driftlock.Lease;
 import driftlock.LockOptions;
@@ -7,6 +8,7 @@ import java.io.InputStreamReader;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 
@@ -36,15 +38,45 @@ final class Worker {
       case "wait" -> client.tryAcquireAsync(words[2], LockOptions.EXCLUSIVE.holdMin(time(1)), time(0))
           .thenAccept(lease -> lease.orElseThrow().close())
           .whenComplete((nothing, error) -> say(error == null ? "granted" : "over"));
+      case "hold" -> hold();
+      case "drop" -> drop();
       case "busy" -> busy();
+      case "abandon" -> {
+        client.abandon();
+        say("closed");
+      }
       default -> close();
     }
   }
 
   private void open() {
-    CLIENTS.put(words[1], Client.builder().server(words[2]).keyFile(Path.of(System.getenv("DRIFTLOCK_KEY_FILE")))
-        .namespace(0).term(time(0)).timeout(time(1)).resumeWithin(time(2)).connect());
-    say("opened");
+    ClientBuilder builder = Client.builder().term(time(0)).timeout(time(1)).resumeWithin(time(2));
+    Optional.of(words[2]).filter(server -> !server.equals("-")).ifPresent(builder::server);
+    Optional.ofNullable(System.getenv("CODE_KEY_FILE")).map(Path::of).ifPresent(builder::keyFile);
+    Optional.ofNullable(System.getenv("CODE_CLIENT_ID")).map(Long::valueOf).ifPresent(builder::clientId);
+    Optional.ofNullable(System.getenv("CODE_NAMESPACE")).map(Integer::valueOf).ifPresent(builder::namespace);
+    try {
+      CLIENTS.put(words[1], builder.connect());
+      say("opened");
+    } catch (DriftlockException | IllegalArgumentException error) {
+      System.err.println(error.getMessage());
+      say("refused");
+    }
+  }
+
+  private void hold() {
+    try (Lease lease = client.acquire(words[2])) {
+      work(lease);
+    } catch (DriftlockException | InterruptedException lost) {
+      System.err.println(lost.getMessage());
+    }
+    say("over");
+  }
+
+  private void drop() {
+    long token = client.acquireAsync(words[2], LockOptions.EXCLUSIVE).join().token();
+    System.gc();
+    say(token != 0 ? "granted" : "over");
   }
 
   private void lead() {

@@ -41,13 +41,16 @@ def close(who):
 
 for verb, who, *rest in map(str.split, sys.stdin):
     if verb == "open":
-        options[who] = ["--server", rest[0], "--namespace", "0",
+        named = {"server": rest[0].strip("-"), **{name: os.getenv(f"CODE_{name.upper().replace('-', '_')}")
+                                                  for name in ("key-file", "client-id", "namespace")}}
+        options[who] = [*(f"--{name}={value}" for name, value in named.items() if value),
                         *times(term=rest[1], timeout=rest[2], resume_within=rest[3])]
         say(who, "opened")
-    elif verb == "lead":
+    elif verb in ("lead", "hold"):
         lock, step, grace, hold_max, closes = rest
-        start(who, "lead", lock, *times(grace=grace, hold_max=hold_max), "--", "sh", "-c", WRAPPER, "sh", JOB, who,
-              str(int(step) / 1000), closes)
+        start(who, *(["lead"] if verb == "lead" else ["run", "--wait=forever"]), lock,
+              *times(grace=grace, hold_max=hold_max), "--", "sh", "-c", WRAPPER, "sh", JOB, who, str(int(step) / 1000),
+              closes)
     elif verb == "wait":
         start(who, "run", rest[0], *times(wait=rest[1], hold_min=rest[2]), "--", "true")
     elif verb == "busy":

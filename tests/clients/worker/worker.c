@@ -2,13 +2,14 @@
 #include <driftlock.h>
 #include <pthread.h>
 #include <search.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { kMillisecondNs = 1000000, kPollUs = 20000, kClientsMax = 256, kBusyThreads = 2 };
+enum { kMillisecondNs = 1000000, kPollUs = 20000, kClientsMax = 512, kBusyThreads = 2 };
 
 typedef struct {
   char verb[8], who[128], text[128];
@@ -24,6 +25,11 @@ static void* close_client(void* user) {
   const Command* command = user;
   if (driftlock_close(command->client) == DRIFTLOCK_OK) say(command, "closed");
   return NULL;
+}
+
+static void* abandon(void* user) {
+  driftlock_work_abandon(((const Command*)user)->client);
+  return close_client(user);
 }
 
 static void work(void* user, const driftlock_lock* lock) {
@@ -46,6 +52,23 @@ static void* lead(void* user) {
   return NULL;
 }
 
+static void* hold(void* user) {
+  const Command* command = user;
+  const driftlock_lock_options options = {.size = sizeof(options), .wait_ns = DRIFTLOCK_FOREVER};
+  driftlock_lock* lock = NULL;
+  if (driftlock_acquire(command->client, command->text, strlen(command->text), &options, &lock) ==
+      DRIFTLOCK_OK) {
+    if (strcmp(command->verb, "drop") == 0) {
+      say(command, "granted");
+      return NULL;
+    }
+    work(user, lock);
+    driftlock_release(lock);
+  }
+  say(command, "over");
+  return NULL;
+}
+
 static void answered(void* user, uint64_t operation, int outcome, driftlock_lock* lock) {
   (void)operation;
   say(user, outcome == DRIFTLOCK_OK ? "granted" : "over");
@@ -60,17 +83,31 @@ static void* compute(void* user) {
   return NULL;
 }
 
+static long number_in(const char* variable) {
+  const char* text = getenv(variable);
+  return text == NULL ? 0 : strtol(text, NULL, 10);
+}
+
+static void open_client(Command* command) {
+  const driftlock_options options = {.size = sizeof(options),
+                                     .server = command->text[0] == '-' ? NULL : command->text,
+                                     .key_file = getenv("CODE_KEY_FILE"),
+                                     .client_id = (uint64_t)number_in("CODE_CLIENT_ID"),
+                                     .term_ns = command->numbers[0] * kMillisecondNs,
+                                     .timeout_ns = command->numbers[1] * kMillisecondNs,
+                                     .namespace_id = (uint16_t)number_in("CODE_NAMESPACE"),
+                                     .names_namespace = getenv("CODE_NAMESPACE") != NULL,
+                                     .resume_within_ns = command->numbers[2] * kMillisecondNs};
+  const bool is_open = driftlock_connect(&options, &command->client) == DRIFTLOCK_OK;
+  if (!is_open) dprintf(STDERR_FILENO, "%s\n", driftlock_last_error());
+  say(command, is_open ? "opened" : "refused");
+}
+
 static void obey(Command* command) {
   ENTRY* const known = hsearch((ENTRY){command->who, NULL}, ENTER);
   command->client = known->data;
   if (strcmp(command->verb, "open") == 0) {
-    const driftlock_options options = {.size = sizeof(options),
-                                       .server = command->text,
-                                       .key_file = getenv("DRIFTLOCK_KEY_FILE"),
-                                       .term_ns = command->numbers[0] * kMillisecondNs,
-                                       .timeout_ns = command->numbers[1] * kMillisecondNs,
-                                       .resume_within_ns = command->numbers[2] * kMillisecondNs};
-    if (driftlock_connect(&options, &command->client) == DRIFTLOCK_OK) say(command, "opened");
+    open_client(command);
     known->data = command->client;
   } else if (strcmp(command->verb, "wait") == 0) {
     const driftlock_lock_options options = {.size = sizeof(options),
@@ -83,8 +120,11 @@ static void obey(Command* command) {
     for (int i = 0; i < kBusyThreads; ++i) pthread_create(&threads[i], NULL, compute, command);
   } else {
     pthread_t thread;
-    pthread_create(&thread, NULL, strcmp(command->verb, "lead") == 0 ? lead : close_client,
-                   command);
+    void* (*run)(void*) = hold;
+    if (strcmp(command->verb, "lead") == 0) run = lead;
+    if (strcmp(command->verb, "close") == 0) run = close_client;
+    if (strcmp(command->verb, "abandon") == 0) run = abandon;
+    pthread_create(&thread, NULL, run, command);
   }
 }
 

@@ -24,18 +24,46 @@ void close_client(const Command& command) {
   command.say("closed");
 }
 
+void abandon(const Command& command) {
+  command.service.abandon();
+  command.say("closed");
+}
+
+void work(const Command& command, const driftlock::held_lock& lock) {
+  command.say("begin");
+  if (command.numbers[3] != 0) close_client(command);
+  while (lock.held()) std::this_thread::sleep_for(milliseconds(20));
+  command.say("told");
+  std::this_thread::sleep_for(command.time(0));
+  command.say("end");
+}
+
 void lead(const Command& command) {
-  const auto work = [&command](const driftlock::held_lock& lock) {
-    command.say("begin");
-    if (command.numbers[3] != 0) close_client(command);
-    while (lock.held()) std::this_thread::sleep_for(milliseconds(20));
-    command.say("told");
-    std::this_thread::sleep_for(command.time(0));
-    command.say("end");
-  };
-  std::ignore = command.service.lead(command.text,
-                                     {.hold_max = command.time(2), .grace = command.time(1)}, work);
+  std::ignore =
+      command.service.lead(command.text, {.hold_max = command.time(2), .grace = command.time(1)},
+                           std::bind_front(work, command));
   command.say("over");
+}
+
+void hold(const Command& command) {
+  std::error_code error;
+  if (const auto lock = command.service.lock(command.text, {}, error)) work(command, lock);
+  command.say("over");
+}
+
+driftlock::connection open_client(const Command& command) {
+  driftlock::connect_options options{.server = command.text == "-" ? "" : command.text,
+                                     .term = command.time(0),
+                                     .timeout = command.time(1),
+                                     .resume_within = command.time(2)};
+  if (const char* file = std::getenv("CODE_KEY_FILE")) options.key_file = file;
+  if (const char* id = std::getenv("CODE_CLIENT_ID")) options.client_id = std::stoul(id);
+  if (const char* id = std::getenv("CODE_NAMESPACE")) options.namespace_id = std::stoi(id);
+  std::error_code error;
+  driftlock::connection service = driftlock::connect(options, error);
+  if (error) std::cerr << driftlock_last_error() << '\n';
+  command.say(error ? "refused" : "opened");
+  return service;
 }
 
 void compute(const Command& command) {
@@ -48,6 +76,8 @@ void compute(const Command& command) {
 }  // namespace
 
 int main() {
+  const std::map<std::string, void (*)(const Command&)> calls{
+      {"lead", lead}, {"hold", hold}, {"close", close_client}, {"abandon", abandon}};
   std::map<std::string, driftlock::connection> services;
   for (std::string line; std::getline(std::cin, line);) {
     Command command;
@@ -56,15 +86,7 @@ int main() {
     for (int& number : command.numbers) words >> number;
     command.service = services[command.who];
     if (command.verb == "open") {
-      std::error_code error;
-      const char* key_file = std::getenv("DRIFTLOCK_KEY_FILE");
-      services[command.who] = driftlock::connect({.server = command.text,
-                                                  .key_file = key_file == nullptr ? "" : key_file,
-                                                  .term = command.time(0),
-                                                  .timeout = command.time(1),
-                                                  .resume_within = command.time(2)},
-                                                 error);
-      if (!error) command.say("opened");
+      services[command.who] = open_client(command);
     } else if (command.verb == "wait") {
       command.service.async_lock(command.text,
                                  {.wait = command.time(0), .hold_min = command.time(1)},
@@ -74,7 +96,7 @@ int main() {
     } else if (command.verb == "busy") {
       for (int i = 0; i < 2; ++i) std::thread(compute, command).detach();
     } else {
-      std::thread(command.verb == "lead" ? lead : close_client, command).detach();
+      std::thread(calls.at(command.verb), command).detach();
     }
   }
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"runtime"
+	"strings"
 	"time"
 
 	"driftlock"
@@ -21,6 +23,42 @@ type command struct {
 func (c command) close() {
 	c.client.Close()
 	fmt.Println(c.who, "closed")
+}
+
+func (c command) abandon() {
+	c.client.Abandon()
+	fmt.Println(c.who, "closed")
+}
+
+func (c command) hold() {
+	defer fmt.Println(c.who, "over")
+	if lock, err := c.client.Lock(context.Background(), c.text); err == nil {
+		defer lock.Unlock()
+		c.work(lock.Context(), lock.Token())
+	}
+}
+
+func (c command) drop() {
+	if _, err := c.client.Lock(context.Background(), c.text); err == nil {
+		runtime.GC()
+		fmt.Println(c.who, "granted")
+	}
+}
+
+func (c command) connect() *driftlock.Client {
+	config := driftlock.Config{Servers: strings.Trim(c.text, "-"), KeyFile: os.Getenv("CODE_KEY_FILE"),
+		Term: c.times[0], Timeout: c.times[1], ResumeWithin: c.times[2]}
+	fmt.Sscan(os.Getenv("CODE_CLIENT_ID"), &config.ClientID)
+	_, unset := fmt.Sscan(os.Getenv("CODE_NAMESPACE"), &config.Namespace)
+	config.NamesNamespace = unset == nil
+	client, err := driftlock.Connect(context.Background(), config)
+	if err != nil {
+		log.Print(err)
+		fmt.Println(c.who, "refused")
+	} else {
+		fmt.Println(c.who, "opened")
+	}
+	return client
 }
 
 func (c command) work(ctx context.Context, _ uint64) {
@@ -81,17 +119,11 @@ func main() {
 		for i := range c.times {
 			c.times[i] *= time.Millisecond
 		}
-		if c.client = clients[c.who]; c.verb != "open" {
-			go map[string]func(){"lead": c.lead, "wait": c.wait, "close": c.close, "busy": c.busy}[c.verb]()
-			continue
+		if c.client = clients[c.who]; c.verb == "open" {
+			clients[c.who] = c.connect()
+		} else {
+			go map[string]func(){"lead": c.lead, "hold": c.hold, "drop": c.drop, "wait": c.wait, "close": c.close,
+				"abandon": c.abandon, "busy": c.busy}[c.verb]()
 		}
-		client, err := driftlock.Connect(context.Background(), driftlock.Config{
-			Servers: c.text, KeyFile: os.Getenv("DRIFTLOCK_KEY_FILE"), Term: c.times[0], Timeout: c.times[1],
-			ResumeWithin: c.times[2]})
-		if err != nil {
-			log.Fatal(err)
-		}
-		clients[c.who] = client
-		fmt.Println(c.who, "opened")
 	}
 }
