@@ -34,6 +34,12 @@ bool throws(std::string_view cause, const std::function<void()>& call) {
   return false;
 }
 
+template <class Result>
+concept CanLead = requires(driftlock::connection service, Result (*work)(const held_lock&)) {
+  service.lead("", {}, work);
+};
+static_assert(CanLead<void> && !CanLead<std::future<void>>, "a future would outlive its lock");
+
 TEST_F(Api, ScopedLocksInEitherOrderExcludeThreads) {
   driftlock::mutex a(service, "a");
   driftlock::mutex b(other, "b");

@@ -27,8 +27,9 @@ scenarios_test = [files('scenarios_test.py'), driftlockd, driftlock_exe]
 usual_scenarios = scenarios_test + ['table', 'resuming', 'restart']
 test('scenarios', python, args: usual_scenarios, depends: workers,
   env: client_environment, kwargs: long_test, timeout: 900)
+copied_random = shared_module('copied_random', 'worker/copied_random.c')
 foreach name : ['ordinary', 'precedence']
-  test(name, python, args: [files(name + '_test.py'), driftlockd, driftlock_exe], depends: workers,
+  test(name, python, args: [files(name + '_test.py'), driftlockd, driftlock_exe], depends: [workers, copied_random],
     env: client_environment, kwargs: long_test, timeout: 900)
 endforeach
 test('scenarios_when_busy', python, args: scenarios_test + 'busy', depends: workers, env: client_environment,

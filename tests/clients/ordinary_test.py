@@ -2,6 +2,7 @@
 
 usage: WORK=DIR [CLIENTS=a,b] ordinary_test.py DRIFTLOCKD DRIFTLOCK
 """
+import os
 import shutil
 import time
 
@@ -12,6 +13,7 @@ from workers import on_host
 
 PYTHON = "python", "asyncio"
 LIBRARIES = *PYTHON, "c", "cpp", "go", "rust", "java", "node"
+CLIENT_NONCE = slice(56, 72)  # in an open
 STEP = 900  # a step of a second, less the time that a worker takes to notice
 
 
@@ -124,6 +126,20 @@ def two_addresses_are_one_service(cell):
     cell.hold(step=0)
 
 
+@only(*PYTHON, "c", "cpp", "rust", "java", "node", "command")
+def copies_draw_different_nonces(cell):
+    """Go does not call the C library, and has a test of its own."""
+    nonces = set()
+    for copy in "one", "two":
+        cell.lock, cell.who = f"{cell.lock}.{copy}", f"{cell.who}.{copy}"
+        cell.use_own_process("env", f"LD_PRELOAD={os.environ['WORK']}/libcopied_random.so")
+        cell.open(term=LONG)
+        cell.hold(step=0)
+        nonces.add(cell.path.first_requests[-1][CLIENT_NONCE])
+        cell.worker.kill()
+    assert len(nonces) == 2
+
+
 def rebuilt_service_tells_its_holders(cell):
     """Other clients open sessions at the new node before the holder reaches it. It then uses that node."""
     cell.open(term=30_000, servers=f"{cell.path.address},127.0.0.9:4780")
@@ -157,7 +173,8 @@ def name_at(service, node):
 def case_table(service):
     service.start(2)
     play_rounds(service, [
-        (host_file_names_the_namespace, two_services_are_refused, busy_passes_between_processes),
+        (host_file_names_the_namespace, two_services_are_refused, busy_passes_between_processes,
+         copies_draw_different_nonces),
         (dropped_lock_stays_held, wrapper_covers_later_work, two_addresses_are_one_service, abandon_releases_at_once,
          block_closes_its_client, close_waits_for_a_block),
         (block_outlasts_the_close, cut_off_block_ends_its_step, block_outlasts_an_outage)])

@@ -21,7 +21,7 @@ class Path(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
         self.is_cut, self._is_open, self.asked_at = False, True, 0
-        self.errors = []
+        self.errors, self.first_requests = [], []
         self._selector = self.enter_context(selectors.DefaultSelector())
         self._front, self._backs = self._socket(None), {}
         self.address = f"127.0.0.1:{self._front.getsockname()[1]}"
@@ -47,6 +47,7 @@ class Path(contextlib.ExitStack):
                     continue
                 if sender not in self._backs:
                     self._backs[sender] = self._socket(sender)
+                    self.first_requests.append(data)
                 self.asked_at = time.monotonic()
                 self._backs[sender].sendto(data, ("127.0.0.1", 4780))
 

@@ -210,6 +210,8 @@ foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
     args: [files('libraries/python_client_test.py'), driftlockd, driftlock_exe,
            meson.project_source_root() / 'docs/protocol-vectors.json'],
     kwargs: over, priority: 1)
+  test('python_ordinary' + suffix, python,
+    args: [files('libraries/python_ordinary_test.py'), driftlockd, driftlock_exe], kwargs: over)
   over += {'suite': suffix == '' ? 'integration' : 'variants'}
   test('few_slots' + suffix, python, args: [files('libraries/few_slots_test.py'), driftlockd, driftlock_exe],
     kwargs: over, priority: 1)

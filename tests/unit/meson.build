@@ -23,7 +23,7 @@ unit_modules = {
        'client_grace', 'client_lost_answers', 'client_moving_conversions', 'client_moving_locks',
        'client_opening', 'client_outbox',
        'client_pacing', 'client_parts', 'client_passes', 'client_renewal', 'client_routes', 'client_sending',
-       'client_session', 'client_wide', 'engine_who', 'lease_vectors'],
+       'client_session', 'client_wide', 'engine_who', 'lease_vectors', 'service_check'],
       [client_dep, datapath_dep, json_dep]],
     'agent': [
       ['control_groups', 'self_reports', 'witness'],

@@ -1,4 +1,5 @@
 """Five concurrent requests take one lock through one client. usage: in_framework.py eventlet|gevent|fastapi"""
+import os
 import sys
 
 if sys.argv[1] == "eventlet":
@@ -60,4 +61,5 @@ elif sys.argv[1] == "gevent":
     turns = [each.get() for each in [gevent.spawn(green_request, number) for number in range(5)]]
 else:
     turns = over_fastapi()
+assert client.native == (os.environ["DRIFTLOCK_LIBRARY"] != "none")
 print(len({token for token, _ in turns}), "tokens,", max(count for _, count in turns), "inside at most")

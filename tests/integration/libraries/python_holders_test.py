@@ -105,7 +105,7 @@ def case_a_cancelled_least_hold_is_not_kept(service: Service) -> None:
     other.lock("daily", wait=30).release()
 
 
-def case_a_job_or_task_that_dies_leaves_no_lock(service: Service) -> None:
+def case_the_lock_of_a_job_or_task_that_dies_ends_at_the_close(service: Service) -> None:
     service.start()
     client, rival = service.client(), service.client()
 
@@ -124,6 +124,9 @@ def case_a_job_or_task_that_dies_leaves_no_lock(service: Service) -> None:
     asyncio.run(run_task())
     gc.collect()
     for name in "job", "task":
+        raises(driftlock.WaitTimeout, rival.lock, name, wait=0.2)
+    client.close()
+    for name in "job", "task":
         rival.lock(name, wait=30).release()
 
 
@@ -133,7 +136,7 @@ def case_a_stall_names_its_remedy(service: Service) -> None:
     if not client.native:
         with unittest.TestCase().assertLogs("driftlock") as logged, client.lock("job", wait=30) as lock:
             ctypes.PyDLL(None).sleep(2)  # keeps the interpreter's lock
-            until("it is logged", lambda: any("install libdriftlock" in line for line in logged.output))
+            until("it is logged", lambda: any("use libdriftlock" in line for line in logged.output))
             assert not lock.still_held()
 
 

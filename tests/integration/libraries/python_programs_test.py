@@ -156,15 +156,6 @@ def check_decorator(client, other):
 
     assert plain() == 1 and asyncio.run(coroutine()) == 1 and other.query("decorated").holders == 0
 
-    def generator():
-        yield
-
-    async def async_generator():
-        yield
-
-    for function in generator, async_generator:
-        refuses(driftlock.WrongArgument, client.locked("decorated"), function)
-
 
 def check_names(client, other, bench):
     """The same lock for all who know its name, however long; shown in full."""
@@ -214,7 +205,7 @@ def check_dropped(server, keys, other):
     threads = threading.active_count()
 
     def work():
-        driftlock.Client(server, key_file=keys, term=TERM_S).lock("dropped")
+        driftlock.Client(server, key_file=keys, term=TERM_S).lock("dropped").release()
 
     for _ in range(5):
         work()

@@ -1,4 +1,4 @@
-// The term that a client asks for, so that its work gets its grace.
+// The term that a client asks for, and its renewals, so that its work gets its grace.
 #include "src/client/blocking/grace_term.hpp"
 #include "tests/unit/client/session_fixture.hpp"
 
@@ -44,6 +44,20 @@ TEST_F(AddedTerm, RenewalsLeaveItUntouched) {
   EXPECT_FALSE(world.run(60 * kSecond, [&] {
     return grant.lock->safe_until_ns() - world.now().local_ns < 30 * kSecond + plain_ns / 2;
   }));
+}
+
+using UsualGrace = test::SessionFixture;
+
+TEST_F(UsualGrace, AHolderOutlastsAnOutageAndThenHasASecond) {
+  client::SessionOptions options;
+  options.has_grace = true;
+  client::SessionCore& holder = world.add_client(options);
+  const client::Completion grant = take(holder, "job");
+  const auto steps_left_ns = [&] { return grant.lock->steps_left_ns(world.now().local_ns); };
+  EXPECT_FALSE(world.run(30 * kSecond, [&] { return steps_left_ns() < 3300 * kMillisecond; }));
+  world.node_up = false;
+  EXPECT_TRUE(world.run(5 * kSecond, [&] { return steps_left_ns() == 0; }));
+  EXPECT_GT(grant.lock->safe_until_ns() - world.now().local_ns, 998 * kMillisecond);
 }
 
 }  // namespace client_grace_test

@@ -181,6 +181,17 @@ test("no callback begins on a lock that was lost while the event loop was blocke
   await assert.rejects(first.release(), { code: "lost" });
 });
 
+test("a generator is refused, because it would run after the release", async () => {
+  const name = randomUUID();
+  async function* work() {
+    yield never();
+  }
+  await assert.rejects(locks.request(name, work), TypeError);
+  await assert.rejects(locks.request(name, () => work()), TypeError);
+  await assert.rejects(locks.lead(name, () => work()), TypeError);
+  assert.equal(await isFree(name), true);
+});
+
 test("a close waits for the callback of a request", async () => {
   const [name, own] = [randomUUID(), new LockManager({ timeout: 600_000 })];
   let closed;
