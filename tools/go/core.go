@@ -154,7 +154,7 @@ func (c *core) setAdmission(to admission) {
 		return
 	}
 	c.env.admission = to
-	operations := c.locking.operations
+	operations := &c.locking.operations
 	for _, o := range operations.active.all() {
 		if to == admissionShut && isWait(o) {
 			operations.finish(o, &reply{status: statusSessionEnded})

@@ -135,7 +135,21 @@ func TestCloseEndsLocksAndWaits(t *testing.T) {
 	time.AfterFunc(50*time.Millisecond, func() { c.Close() })
 	equal(t, cause(c.Lock(background, "close")), ErrClosed)
 	<-held.Context().Done()
-	equal(t, must(connect(t).Lock(background, "close")).Token() > held.Token(), true)
+	other := connect(t)
+	equal[error](t, cause(other.TryLock(background, "close")), ErrBusy)
+	equal(t, held.Unlock(), nil)
+	equal(t, must(other.Lock(background, "close")).Token() > held.Token(), true)
+}
+
+func TestCloseReleasesOnlyForgottenLocks(t *testing.T) {
+	c, other := must(Connect(background, Config{Timeout: time.Second})), connect(t)
+	must(c.Lock(background, "forgotten at close"))
+	used := must(c.Lock(background, "used at close"))
+	equal(t, errors.Unwrap(c.Close()), ErrInUse)
+	must(other.Lock(background, "forgotten at close"))
+	equal[error](t, cause(other.TryLock(background, "used at close")), ErrBusy)
+	equal(t, used.Unlock(), nil)
+	equal(t, c.Close(), nil)
 }
 
 func TestAnUnsignedErrorCostsNoLock(t *testing.T) {
