@@ -231,7 +231,7 @@ def case_python_lock(service):
     kept, released = client.lock("kept", wait=60), client.lock("released", wait=60)
     token = kept.token
     node.send_signal(signal.SIGSTOP)
-    until("it is suspended", lambda: not kept.still_held())
+    until("it is suspended", lambda: not kept.still_held() and not released.still_held())
     for use in released.release, lambda: client.lock("kept"):
         with contextlib.suppress(driftlock.LockLost):
             use()

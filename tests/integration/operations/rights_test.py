@@ -90,7 +90,7 @@ def case_a_team_asks_only_about_its_namespaces(service: Service) -> None:
         assert code == 1 and json.loads(said)["error"] == "denied", said
     assert command("--config", config, "namespace") == (0, "7  name=billing\n")
     with mock.patch.dict(os.environ, DRIFTLOCK_CONFIG=config):
-        assert driftlock.settings.host_settings(None).key_file == str(service.folder / "team")
+        assert driftlock.settings.host_settings(None, None, False).key_file == str(service.folder / "team")
 
 
 def case_a_history_that_loads_is_not_empty(service: Service) -> None:

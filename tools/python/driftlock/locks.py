@@ -37,6 +37,7 @@ class Lock:
 
     yields = False  # of a leader: a request to step down makes still_held() false
     _is_suspended = False  # a leader stays so until await_resume(), or its election would take it to be done
+    _was_told = False  # by the last check; a release then does not wait for a silent node
 
     def __init__(self, client: Any, grant: Grant, key: str | bytes) -> None:
         self._client, self.key = client, key
@@ -60,6 +61,7 @@ class Lock:
             self._over = True
             return 0
         left_ns = grant.hold.left_ns()
+        self._was_told = left_ns == 0
         if left_ns == 0:
             self._is_suspended = self.yields
             if not grant.hold.may_resume():
@@ -189,7 +191,8 @@ class Lock:
         if self._client._is_forked():
             self._client._check_usable()
         self._mark.clear()
-        grant, was_lost = self._grant, self._over and not self._client._closed
+        grant = self._grant
+        was_lost = (self._over or (self._was_told and not self._left_ns())) and not self._client._closed
         if grant is None or was_lost or not grant.hold.is_granted():
             self._left_ns()  # logs the loss
             raise self._lost()
