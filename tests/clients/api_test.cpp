@@ -282,7 +282,7 @@ TEST_F(CApi, AReleaseTellsItsOutcome) {
   EXPECT_EQ(driftlock_release(lock), DRIFTLOCK_OK);
 }
 
-TEST_F(CApi, ACloseEndsTheCallsAndLocksOfOtherThreads) {
+TEST_F(CApi, ACloseEndsTheCallsOfOtherThreadsAndLeavesTheirLocks) {
   driftlock_lock* lock = nullptr;
   ASSERT_EQ(acquire("closed", &lock), DRIFTLOCK_OK);
   const std::jthread watcher([&] { watch("closed"); });
@@ -294,7 +294,8 @@ TEST_F(CApi, ACloseEndsTheCallsAndLocksOfOtherThreads) {
   EXPECT_EQ(driftlock_close(client), DRIFTLOCK_OK);
   EXPECT_EQ(driftlock_close(client), DRIFTLOCK_OK);
   EXPECT_EQ(driftlock_still_held(lock), 0);
-  EXPECT_EQ(release(lock), DRIFTLOCK_NOT_HELD);
+  EXPECT_EQ(try_lock("closed"), errc::busy);
+  EXPECT_EQ(release(lock), DRIFTLOCK_OK);
   EXPECT_TRUE(other.lock("closed", {.wait = 60s}));
 }
 

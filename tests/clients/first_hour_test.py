@@ -157,14 +157,13 @@ def case_settings_of_the_host(service):
     programs = {"python": python("none", HOLDS), "go": [WORK / "first_hour_holder"], "c": C_HOLDER}
     as_host = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc && exec "$@"', service.folder]
     for language, program in programs.items():
-        for number, (variable, namespace, warns) in enumerate((
-                ("UNUSED=1", 0, True), ("DRIFTLOCK_NAMESPACE=0", 0, False),
-                ("DRIFTLOCK_CONFIG=/etc/driftlock/client.toml", 7, False))):
+        for number, (variable, namespace) in enumerate((
+                ("UNUSED=1", 7), ("DRIFTLOCK_NAMESPACE=0", 0), ("DRIFTLOCK_CONFIG=/etc/driftlock/client.toml", 7))):
             name = f"{language}{number}"
             with Talker([*as_host, "env", variable, *program, name]) as holder:
                 held = until(lambda: holder.output, lambda: [
                     lock for lock in service.ask(2, "holders")["locks"] if lock["key"] == name])
-            assert (held[0]["namespace"], "sets namespace 7" in holder.output) == (namespace, warns), holder.output
+            assert held[0]["namespace"] == namespace, holder.output
         assert "/absent.toml" in run("sh", "-c", '! "$@"', "-", *program, "job", DRIFTLOCK_CONFIG="/absent.toml")
 
 

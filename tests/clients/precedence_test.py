@@ -35,7 +35,7 @@ TABLE = (
 
 def check(service, journal, client, number):
     code, environment, file, expected = TABLE[number]
-    etc = service.folder / f"{client}.{number}"
+    etc = service.folder / f"row-{client}-{number}"
     (etc / "driftlock").mkdir(parents=True)
     (etc / "driftlock/client.key").write_text(key_entry())
     code, environment, file = ({name: str(service.folder / value) if name == "key_file" and value else value

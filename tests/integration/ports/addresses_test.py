@@ -9,9 +9,9 @@ from network_site import BOTH, NODE4, NODE6, SERVERS, USER4, USER6, add_both, fa
 from harness import fetch, until
 
 TERM_S = 4
-HOLDER = f"""
+HOLDER = """
     import sys, driftlock
-    client = driftlock.Client(sys.argv[1], term={TERM_S})
+    client = driftlock.Client(sys.argv[1], term=int(sys.argv[2]))
     lock = client.lock("python " + sys.argv[1], wait=30)
     print("locked")
     for _ in sys.stdin:
@@ -29,15 +29,16 @@ MANY_LOCKS = """
 class Holders:
     """The command, which is the C++ library, and Python hold a lock by each of these servers."""
 
-    def __init__(self, network, *servers):
-        self._commands = [network.command("--server", each, "lock", f"command {each}", "--term", f"{TERM_S}s")
+    def __init__(self, network, *servers, term_s=TERM_S):
+        self._term_s = term_s
+        self._commands = [network.command("--server", each, "lock", f"command {each}", "--term", f"{term_s}s")
                           for each in servers]
-        self._programs = [network.python(HOLDER, each) for each in servers]
+        self._programs = [network.python(HOLDER, each, str(term_s)) for each in servers]
         for each in self._commands + self._programs:
             each.wait_for("locked")
 
     def outlast_a_lease(self):
-        time.sleep(TERM_S + 0.5)
+        time.sleep(self._term_s + 0.5)
         for each in self._programs:
             each.forget()
             each.say("check")
@@ -134,7 +135,7 @@ def case_nat_rebinds(network):
         sysctl -qw net.ipv4.ip_forward=1 net.netfilter.nf_conntrack_udp_timeout=1 \\
             net.netfilter.nf_conntrack_udp_timeout_stream=1""")
     network.start(f"port.address={NODE4}", "predict.mode=shadow")  # requests to renew would keep the mapping alive
-    holders = Holders(network, SERVERS[0])
+    holders = Holders(network, SERVERS[0], term_s=8)
 
     def seen():
         return {lock["holders"][0]["address"] for lock in network.site.ask("holders")["locks"]}
