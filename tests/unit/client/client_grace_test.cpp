@@ -52,6 +52,7 @@ TEST_F(UsualGrace, AHolderOutlastsAnOutageAndThenHasASecond) {
   client::SessionOptions options;
   options.has_grace = true;
   client::SessionCore& holder = world.add_client(options);
+  holder.open(world.now());
   const client::Completion grant = take(holder, "job");
   const auto steps_left_ns = [&] { return grant.lock->steps_left_ns(world.now().local_ns); };
   EXPECT_FALSE(world.run(30 * kSecond, [&] { return steps_left_ns() < 3300 * kMillisecond; }));
