@@ -122,14 +122,6 @@ using executor = std::function<void(std::function<void()>)>;
 
 namespace api_detail {
 
-template <class T>
-concept runs_later = requires {
-  typename T::promise_type;
-}
-|| requires(T& future) {
-  future.wait();
-};
-
 struct pending {
   client_ptr owner;
   lock_handler done;
@@ -287,10 +279,8 @@ class connection {
         driftlock_lead_with(owner_.get(), name.data(), name.size(), &options, call, &work));
   }
   // A future, a coroutine or a generator would run after the release. Finish it within `work`.
-  template <class Work>
-  requires api_detail::runs_later<std::invoke_result_t<Work&, const held_lock&>> std::error_code
-  lead(std::string_view, const lock_options&, Work)
-  const = delete;
+  template <api_detail::defers_work<const held_lock&> Work>
+  std::error_code lead(std::string_view, const lock_options&, Work) const = delete;
   // As driftlock_close(), for all copies. Each lock stays taken until it is unlocked or destroyed.
   void close() const {
     api_detail::check(api_detail::code(driftlock_close(owner_.get())), "close");

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <type_traits>
 #include <vector>
 
 #include "driftlock.h"
@@ -143,6 +144,18 @@ struct group_member {
 namespace api_detail {
 
 using client_ptr = std::shared_ptr<driftlock_client>;
+
+template <class T>
+constexpr bool is_coroutine = requires {
+  typename T::promise_type;
+};
+template <class T>
+constexpr bool is_future = requires(T& future) {
+  future.wait();
+};
+template <class Work, class Argument>
+concept defers_work = is_coroutine<std::invoke_result_t<Work&, Argument>> ||
+    is_future<std::invoke_result_t<Work&, Argument>>;
 
 inline std::error_code code(int outcome) {
   return outcome == DRIFTLOCK_OK ? std::error_code() : std::error_code(outcome, error_category());

@@ -107,12 +107,12 @@ Status Client::wait_until_open() {
   };
   // The I/O thread wakes at least every kSleepMax and tells of it.
   changed_.wait(held, [&] {
-    return (core_.is_open() && core_.admission() == client::Admission::kOpen) ||
-           core_.admission() == client::Admission::kShut || clock_->local_ns() >= deadline ||
+    return (core_.is_open() && core_.admission() == client::AdmissionState::kOpen) ||
+           core_.admission() == client::AdmissionState::kShut || clock_->local_ns() >= deadline ||
            stopping_ || is_interrupted();
   });
   leave_will();
-  if (core_.admission() == client::Admission::kShut) return Error{why_shut()};
+  if (core_.admission() == client::AdmissionState::kShut) return Error{why_shut()};
   if (core_.is_open()) return done();
   const std::string who = options_.node_name;
   if (const auto refusal = core_.open_refusal()) {
@@ -144,7 +144,7 @@ Status Client::wait_until_open() {
 
 Error Client::unanswered(const Completion& completion) const {
   if (completion.verdict == Verdict::kSessionLost) {
-    if (core_.admission() == client::Admission::kShut && client::is_acquire(completion.op))
+    if (core_.admission() == client::AdmissionState::kShut && client::is_acquire(completion.op))
       return Error{why_shut()};
     return Error{"the session with " + options_.node_name +
                  " was lost; all its locks are to be taken as gone"};

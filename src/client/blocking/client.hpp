@@ -398,8 +398,8 @@ class Client {
   // client_services.cpp
   void check_services(std::vector<Endpoint> servers, const client::LocalTime& now);
   void follow_services(const client::LocalTime& now);
-  [[nodiscard]] std::size_t next_datagram(const client::LocalTime& now, std::span<std::uint8_t> out,
-                                          Endpoint& to);
+  [[nodiscard]] std::size_t next_while_checking(const client::LocalTime& now,
+                                                std::span<std::uint8_t> out, Endpoint& to);
   [[nodiscard]] Nanoseconds wake_at() const {
     return std::min(core_.wake_at(), services_ != nullptr ? services_->wake_at() : kNever);
   }

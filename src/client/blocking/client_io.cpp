@@ -36,7 +36,8 @@ void Client::pump(Held& held, client::LocalTime now) {
   std::size_t count = 0;
   for (Endpoint to;; now = clock_->read()) {
     unsent_ = 0;
-    std::size_t length = next_datagram(now, bytes, to);
+    std::size_t length = services_ == nullptr ? core_.next_datagram(now, bytes, to)
+                                              : next_while_checking(now, bytes, to);
     if (length == 0) break;
     std::size_t last = length;
     while (last == kSegmentBytes && length / kSegmentBytes < pipeline().segments()) {
@@ -66,7 +67,7 @@ void Client::hand_out(Held& held) {
     if (completion.reply.status == wire::Status::kCancelled)
       completion.verdict = client::Verdict::kAnswered;
     if (completion.reply.status == wire::Status::kCancelled && client::is_acquire(completion.op) &&
-        core_.admission() == client::Admission::kShut)
+        core_.admission() == client::AdmissionState::kShut)
       completion.verdict = client::Verdict::kSessionLost;
     if (completion.verdict == client::Verdict::kUnreachable && options_.short_waits_time_out &&
         client::is_acquire(completion.op) && completion.took_ns < options_.patience_ns &&

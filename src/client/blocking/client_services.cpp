@@ -16,16 +16,16 @@ void Client::check_services(std::vector<Endpoint> servers, const client::LocalTi
 void Client::follow_services(const client::LocalTime& now) {
   if (work_.is_closing()) return services_.reset();
   if (core_.is_open()) services_->note_session(now.local_ns);
-  const client::Admission admission = services_->admission(now.local_ns);
+  const client::AdmissionState admission = services_->admission(now.local_ns);
   if (admission == core_.admission()) return;
   core_.set_admission(admission, now);
-  if (admission == client::Admission::kShut && options_.on_event)
+  if (admission == client::AdmissionState::kShut && options_.on_event)
     to_tell_.push_back({.kind = client::EventKind::kTwoServices, .text = why_shut()});
 }
 
-std::size_t Client::next_datagram(const client::LocalTime& now, std::span<std::uint8_t> out,
-                                  Endpoint& to) {
-  if (services_ != nullptr) follow_services(now);
+std::size_t Client::next_while_checking(const client::LocalTime& now, std::span<std::uint8_t> out,
+                                        Endpoint& to) {
+  follow_services(now);
   const std::size_t bytes = core_.next_datagram(now, out, to);
   return bytes != 0 || services_ == nullptr ? bytes : services_->next_datagram(now, out, to);
 }

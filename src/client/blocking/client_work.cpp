@@ -119,7 +119,7 @@ void Client::begin_close() {
   core_.visit_holds([&](const auto&, std::uint64_t, const auto& view) { locks.push_back(view); });
   work_.begin_close(std::move(locks), options_.patience_ns, now.local_ns);
   serve_work(now);
-  if (!work_.has_closed()) core_.set_admission(client::Admission::kShut, now);
+  if (!work_.has_closed()) core_.set_admission(client::AdmissionState::kShut, now);
   ++unsent_;
   pass_on(held);
   wake_thread();

@@ -7,13 +7,13 @@
 
 namespace driftlock::client {
 
-void Operations::set_admission(Admission admission, const LocalTime& now) {
+void Operations::set_admission(AdmissionState admission, const LocalTime& now) {
   if (std::exchange(admission_, admission) == admission) return;
   dispatch_deferred(now);
   routed_.for_each_due(kNever, [&](Route routed) {
     if (is_acquire(routed->operation().op)) dispatch(routed, now);
   });
-  if (admission != Admission::kShut) return;
+  if (admission != AdmissionState::kShut) return;
   std::vector<OperationId> waits;
   for (const Routed& each : routed_) {
     if (is_acquire(each.operation().op) || each.operation().wait_ns > 0) waits.push_back(each.id);
@@ -23,7 +23,7 @@ void Operations::set_admission(Admission admission, const LocalTime& now) {
 
 void Operations::hold_back(Route routed, const LocalTime& now) {
   routed->link = nullptr;
-  if (admission_ == Admission::kShut) {
+  if (admission_ == AdmissionState::kShut) {
     Completion completion;
     completion.op = routed->operation().op;
     completion.verdict = Verdict::kSessionLost;

@@ -52,10 +52,10 @@ class ClusterCore {
   [[nodiscard]] bool expects_early_pushes() const;
   void cancel(OperationId id, const LocalTime& now) { operations_.cancel(id, now); }
   // kShut also cancels every wait. Locks that are held stay.
-  void set_admission(Admission admission, const LocalTime& now) {
+  void set_admission(AdmissionState admission, const LocalTime& now) {
     operations_.set_admission(admission, now);
   }
-  [[nodiscard]] Admission admission() const { return operations_.admission(); }
+  [[nodiscard]] AdmissionState admission() const { return operations_.admission(); }
   // Queues a completion that needs no request.
   OperationId answer(Completion completion) { return operations_.answer(std::move(completion)); }
 

@@ -114,7 +114,7 @@ std::optional<OperationId> Operations::defer(const Operation& operation, Nanosec
 std::optional<Completion> Operations::take_advance(const Operation& operation,
                                                    const LocalTime& now) {
   if (router_.links().empty() || router_.is_closing() || routed_.has_deferred() ||
-      admission_ != Admission::kOpen)
+      admission_ != AdmissionState::kOpen)
     return std::nullopt;
   const Endpoint owner = router_.map().owner_of(operation.name);
   const auto link = std::ranges::find_if(router_.links(), [&](const auto& each) {
@@ -178,7 +178,7 @@ Link* Operations::owner_of(const Operation& operation, const LocalTime& now) {
 void Operations::dispatch(Route routed, const LocalTime& now, Sending sending) {
   routed->retry_at_ns = kNever;
   if (routed->is_cancelled) return finish_cancelled(routed, now);
-  if (admission_ != Admission::kOpen && is_acquire(routed->operation().op)) [[unlikely]]
+  if (admission_ != AdmissionState::kOpen && is_acquire(routed->operation().op)) [[unlikely]]
     return hold_back(routed, now);
   if (options_.may_resume()) reclaims_.collect_suspended(now);
   if (routed->operation().op == wire::Op::kRelease && release_homeless(routed)) return;

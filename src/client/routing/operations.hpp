@@ -16,7 +16,7 @@
 namespace driftlock::client {
 
 // What becomes of acquires: they go out, wait in the client, or end as kSessionLost.
-enum class Admission : std::uint8_t { kOpen, kPaused, kShut };
+enum class AdmissionState : std::uint8_t { kOpen, kPaused, kShut };
 
 class Operations {
  public:
@@ -38,8 +38,8 @@ class Operations {
   [[nodiscard]] std::optional<Completion> take_advance(const Operation& operation,
                                                        const LocalTime& now);
   void cancel(OperationId id, const LocalTime& now);
-  void set_admission(Admission admission, const LocalTime& now);
-  [[nodiscard]] Admission admission() const { return admission_; }
+  void set_admission(AdmissionState admission, const LocalTime& now);
+  [[nodiscard]] AdmissionState admission() const { return admission_; }
   OperationId answer(Completion completion) {
     completion.id = ++last_id_;
     completions_.push_back(std::move(completion));
@@ -84,7 +84,7 @@ class Operations {
   Reclaims& reclaims_;
   Routes routed_;
   OperationId last_id_ = 0;
-  Admission admission_ = Admission::kOpen;
+  AdmissionState admission_ = AdmissionState::kOpen;
   CachedList<Completion> completions_;
   HoldLimits limits_;
 };

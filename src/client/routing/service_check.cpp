@@ -111,10 +111,10 @@ void ServiceCheck::judge(const Round& round, Nanoseconds now_ns) {
                        : std::min(next_round_ns_, now_ns + pause_max_ns_);
 }
 
-Admission ServiceCheck::admission(Nanoseconds now_ns) {
+AdmissionState ServiceCheck::admission(Nanoseconds now_ns) {
   if (now_ns >= admits_at_ns_) admits_at_ns_ = kLongAgo;
-  if (conflict_) return Admission::kShut;
-  return admits_at_ns_ == kLongAgo ? Admission::kOpen : Admission::kPaused;
+  if (conflict_) return AdmissionState::kShut;
+  return admits_at_ns_ == kLongAgo ? AdmissionState::kOpen : AdmissionState::kPaused;
 }
 
 Nanoseconds ServiceCheck::wake_at() const {

@@ -35,7 +35,7 @@ class ServiceCheck {
   // False if the datagram belongs to no round.
   [[nodiscard]] bool receive(const Endpoint& from, std::span<const std::uint8_t> datagram,
                              Nanoseconds now_ns);
-  [[nodiscard]] Admission admission(Nanoseconds now_ns);
+  [[nodiscard]] AdmissionState admission(Nanoseconds now_ns);
   [[nodiscard]] Nanoseconds wake_at() const;
   // Two servers that have answered for different services, and have not agreed since.
   [[nodiscard]] const std::optional<std::pair<Endpoint, Endpoint>>& conflict() const {

@@ -18,6 +18,14 @@ Nanoseconds SessionLease::renewal_gap(Nanoseconds since_ns, int part) const {
                   least_renewal_gap(plain_term_ns()));
 }
 
+void SessionLease::fit_grace() {
+  if (!has_grace_) return;
+  const Nanoseconds plain_ns = plain_term_ns();
+  grace_ns_ = std::clamp(std::min(plain_ns / 5, plain_ns / 3 - least_renewal_gap(plain_ns)),
+                         Nanoseconds{0}, kUsualGraceNs);
+  renews_before_ns_ = term_ns_ - plain_ns / 3 + grace_ns_;
+}
+
 void SessionLease::know_map(std::uint32_t version) {
   map_known_ = version;
   if (version < map_seen_ || held_back_ns_ == kLongAgo) return;
@@ -47,9 +55,9 @@ void SessionLease::extend_view(const LocalTime& now, bool afresh) {
   } else {
     until = std::max(until, view_->safe_until_ns());
   }
-  if (const Nanoseconds grace = grace_ns(); grace != 0) {
-    view_->set_grace(grace);
-    early_renewal_ns_ = saturating_add(until, plain_term_ns() / 3 - term_ns_ - grace);
+  if (grace_ns_ != 0) {
+    view_->set_grace(grace_ns_);
+    early_renewal_ns_ = saturating_add(until, -renews_before_ns_);
   }
   const Nanoseconds jeopardy_ns = term_ns_ - plain_term_ns() + plain_term_ns() / 3;
   view_->extend(until, until == kLongAgo ? kLongAgo : until - jeopardy_ns);

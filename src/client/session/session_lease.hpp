@@ -46,21 +46,20 @@ class SessionLease {
     end_ns_ = end_ns;
     stepped_ns_ = kLongAgo;
   }
-  void set_term(Nanoseconds term_ns) { term_ns_ = term_ns; }
+  void set_term(Nanoseconds term_ns) {
+    term_ns_ = term_ns;
+    fit_grace();
+  }
   // See SessionOptions::added_term_ns.
   void set_added_term(Nanoseconds wanted_ns, Nanoseconds added_ns) {
     plain_term_ns_ = added_ns == 0 ? kNever : wanted_ns - added_ns;
     added_term_ns_ = added_ns;
+    fit_grace();
   }
   [[nodiscard]] Nanoseconds plain_term_ns() const { return std::min(term_ns_, plain_term_ns_); }
   // How long before the lease's end a program is told that its locks are lost. Renewals come
   // earlier by as much, so a short term leaves a shorter grace.
-  [[nodiscard]] Nanoseconds grace_ns() const {
-    if (!has_grace_) return 0;
-    const Nanoseconds term_ns = plain_term_ns();
-    return std::clamp(std::min(term_ns / 5, term_ns / 3 - least_renewal_gap(term_ns)),
-                      Nanoseconds{0}, kUsualGraceNs);
-  }
+  [[nodiscard]] Nanoseconds grace_ns() const { return grace_ns_; }
   // The local time from which a holder needs a renewal to keep its grace; kNever without a grace.
   [[nodiscard]] Nanoseconds early_renewal_ns() const { return early_renewal_ns_; }
   void renew_view() { view_ = std::make_shared<LeaseView>(view_->resume_ns()); }
@@ -96,7 +95,7 @@ class SessionLease {
   void learn(const wire::Reply& reply);
   void learn(Nanoseconds end_ns, Nanoseconds term_ns) {
     end_ns_ = std::max(end_ns_, end_ns);
-    if (term_ns > 0) term_ns_ = term_ns;
+    if (term_ns > 0 && term_ns != term_ns_) set_term(term_ns);
   }
   // The time from `since_ns` to the next renewal: 1/`part` of the term, or of the granted lease if
   // that is shorter. A node grants no lease past the horizon on its disk.
@@ -129,12 +128,16 @@ class SessionLease {
     return header.stamp_source / wire::kStepUnit;
   }
 
+  void fit_grace();
+
   double drift_bound_;
   bool has_grace_;
   NodeClock node_clock_;
   std::shared_ptr<LeaseView> view_;
   Nanoseconds end_ns_ = 0;
   Nanoseconds term_ns_ = 0;
+  Nanoseconds grace_ns_ = 0;
+  Nanoseconds renews_before_ns_ = 0;  // from an early renewal to the lease's end
   Nanoseconds early_renewal_ns_ = kNever;
   Nanoseconds plain_term_ns_ = kNever;
   Nanoseconds added_term_ns_ = 0;

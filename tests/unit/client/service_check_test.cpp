@@ -10,7 +10,7 @@
 namespace service_check_test {
 
 using namespace driftlock;
-using enum client::Admission;
+using enum client::AdmissionState;
 
 class ServiceCheckTest : public ::testing::Test {
  protected:
@@ -22,7 +22,7 @@ class ServiceCheckTest : public ::testing::Test {
     made.client_key = test::kClientKey;
     return made;
   }
-  client::Admission after(Nanoseconds time_ns) {
+  client::AdmissionState after(Nanoseconds time_ns) {
     for (const Nanoseconds end_ns = now.local_ns + time_ns;; now.local_ns += kMillisecond) {
       std::array<std::uint8_t, wire::datagram_bytes(1)> datagram{};
       for (Endpoint to; check.next_datagram(now, datagram, to) != 0; ++questions) {

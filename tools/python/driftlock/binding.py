@@ -108,7 +108,7 @@ class Connection:
     def __init__(self, settings: Settings, resume_within_ns: int, connect_ns: int) -> None:
         self.may_block = not green.is_patched()
         if not self.may_block:
-            self._bell = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_SEMAPHORE)
+            self._bell = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_SEMAPHORE)  # type: ignore[attr-defined]
         failure = Call()
         self.pointer = green.call(library.open, settings, Terms(resume_within_ns, connect_ns, self._bell), failure)
         if self.pointer is None:
@@ -170,6 +170,6 @@ class Connection:
             select.select([self._bell], [], [])
             if os.getpid() != self._process:  # a greenlet survives a fork, and the bell is the parent's
                 return 0
-            os.eventfd_read(self._bell)
+            os.read(self._bell, 8)
         number: int = library.next(self.pointer)
         return number

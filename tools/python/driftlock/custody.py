@@ -51,7 +51,7 @@ def current_user() -> User:
     alive = _threads.__dict__.get("alive") or _threads.__dict__.setdefault("alive", _Alive())
     loop = asyncio._get_running_loop()
     task = None if loop is None else asyncio.current_task(loop)
-    return User(weakref.ref(alive), task and weakref.ref(task), loop)
+    return User(weakref.ref(alive), None if task is None else weakref.ref(task), loop)
 
 
 class Record(weakref.ref[Any]):
@@ -105,7 +105,7 @@ class Custody:
         if not self.records:
             on_empty()
 
-    def _dropped(self, record: Record) -> None:
+    def _dropped(self, record: Any) -> None:
         if record not in self.records or record.client._is_forked():
             return
         if self._on_empty is not None or not all(record.marks) or not _may_be_held(record):

@@ -181,9 +181,10 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Ends all waits and watches, and makes {@link Lease#isHeld} false. Once leaders and scheduled jobs have returned, and
-   * other threads have closed their leases, it releases the locks that are left. It waits for that, for the client's
-   * timeout or a leader's grace, and the close then follows the work. If a leader or a job calls it, it returns at once.
+   * Ends all waits and watches, and makes {@link Lease#isHeld} false. Once leaders and scheduled jobs have returned,
+   * and other threads have closed their leases, it releases the locks that are left. It waits for that, for the
+   * client's timeout or a leader's grace, and the close then follows the work. If a leader or a job calls it, it
+   * returns at once.
    */
   @Override
   public void close() {
