@@ -131,14 +131,20 @@ Status check_servers(const std::string& servers) {
 }
 
 bool share_a_server(const std::string& servers, const std::string& others) {
-  const auto plain = [](const std::string& server) {
-    const Result<ServerName> name = parse_server(server);
-    if (!name.ok()) return std::pair(server, std::uint16_t{0});
-    const auto literal = SocketAddress::parse(name->host);
-    return std::pair(literal ? literal->text() : name->host, name->port);
+  const auto spellings = [](const std::string& list) {
+    std::vector<std::pair<std::string, std::uint16_t>> all;
+    for (const std::string& server : split_at_commas(list)) {
+      const Result<ServerName> name = parse_server(server);
+      if (!name.ok()) continue;
+      all.emplace_back(name->host, name->port);
+      const Result<std::vector<SocketAddress>> found = look_up(name.value());
+      if (!found.ok()) continue;
+      for (const SocketAddress& each : found.value()) all.emplace_back(each.text(), name->port);
+    }
+    return all;
   };
-  const std::vector<std::string> list = split_at_commas(servers);
-  return std::ranges::find_first_of(list, split_at_commas(others), {}, plain, plain) != list.end();
+  const auto own = spellings(servers);
+  return std::ranges::find_first_of(own, spellings(others)) != own.end();
 }
 
 }  // namespace driftlock

@@ -29,7 +29,7 @@ class ServerNames {
 
 // Checks the syntax and port numbers of a server list.
 [[nodiscard]] Status check_servers(const std::string& servers);
-// Whether two lists have a host and port in common. It resolves no name.
+// Whether two lists have a name or an address in common, with the same port.
 [[nodiscard]] bool share_a_server(const std::string& servers, const std::string& others);
 
 }  // namespace driftlock

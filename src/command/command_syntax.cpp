@@ -28,6 +28,14 @@ std::vector<std::string> choices_of(const CLI::Option& option) {
   return CLI::detail::split(type.substr(open + 1, type.find('}') - open - 1), ',');
 }
 
+// The parser would read 010 as 8, and the libraries read it as 10.
+std::string as_decimal(std::string& number) {
+  CLI::detail::trim(number, " \t\r\n");
+  if (!number.empty() && number.find_first_not_of("0123456789") == std::string::npos)
+    number.erase(0, std::min(number.find_first_not_of('0'), number.size() - 1));
+  return "";
+}
+
 }  // namespace
 
 CommandSyntax::Option CommandSyntax::Option::required() {
@@ -63,7 +71,9 @@ CommandSyntax& CommandSyntax::command(const std::string& name, const std::string
 template <typename T>
 CommandSyntax::Option CommandSyntax::option(const std::string& names, T& value,
                                             const std::string& help) {
-  return Option(app_.add_option(names, value, help));
+  Option added(app_.add_option(names, value, help));
+  if constexpr (std::ranges::range<T>) return added;
+  return added.translated(as_decimal, "");
 }
 
 template CommandSyntax::Option CommandSyntax::option(const std::string&, std::string&,

@@ -27,6 +27,8 @@ TABLE = (
     ({"server": TWO}, {}, {"server": ONE, "namespace": 7, "key_file": "both", "client_id": 2}, (TWO, 0, 2)),
     ({"key_file": "second"}, {}, {"server": TWO, "namespace": 7, "client_id": 1}, (TWO, 7, 2)),
     ({"server": TWO}, {}, {"server": f"{ONE},{TWO}", "namespace": 7}, "sets namespace 7"),
+    ({"server": "localhost:4780"}, {}, {"namespace": 7}, "sets namespace 7"),
+    ({}, {"namespace": "010", "client_id": " 01 "}, {}, (ONE, 10, 1)),
     ({"server": TWO}, {"namespace": 7}, {"server": TWO, "namespace": 7}, (TWO, 7, 1)),
     ({"server": TWO, "key_file": "second"}, {"namespace": "seven"}, {}, "seven"),
     ({"key_file": "both"}, {}, {}, "both"),

@@ -48,7 +48,7 @@ type Client struct {
 
 // Connect opens a session with the first server that answers. The context limits only this call.
 func Connect(ctx context.Context, config Config) (*Client, error) {
-	if err := config.complete(); err != nil {
+	if err := config.complete(ctx); err != nil {
 		return nil, fmt.Errorf("driftlock: %w", err)
 	}
 	key, err := loadKey(config.KeyFile, config.ClientID)

@@ -72,7 +72,7 @@ func numberFrom[T uint16 | uint64](variable string, bits int, number *T) (isSet 
 	return true, nil
 }
 
-func (c *Config) complete() (err error) {
+func (c *Config) complete(ctx context.Context) (err error) {
 	if c.Term < 0 || c.Timeout < 0 || c.LockDelay < 0 || c.LockDelay > time.Minute {
 		return fmt.Errorf("out of range: Term %v, Timeout %v, LockDelay %v (a minute at most)",
 			c.Term, c.Timeout, c.LockDelay)
@@ -90,11 +90,11 @@ func (c *Config) complete() (err error) {
 	if c.Logf == nil {
 		c.Logf = log.Printf
 	}
-	return c.fillIn()
+	return c.fillIn(ctx)
 }
 
 // fillIn follows docs/clients.md, "Settings".
-func (c *Config) fillIn() (err error) {
+func (c *Config) fillIn(ctx context.Context) (err error) {
 	hasID, namesServer := c.ClientID != 0, c.Servers != ""
 	if c.NamesNamespace = c.NamesNamespace || c.Namespace != 0; !c.NamesNamespace {
 		c.NamesNamespace, err = numberFrom("DRIFTLOCK_NAMESPACE", 16, &c.Namespace)
@@ -108,7 +108,7 @@ func (c *Config) fillIn() (err error) {
 	c.Servers, c.KeyFile = firstOf(c.Servers, os.Getenv("DRIFTLOCK_SERVER")), firstOf(c.KeyFile, os.Getenv("DRIFTLOCK_KEY_FILE"))
 	file, err := c.hostSettings(c.KeyFile != "" && (namesServer || (c.Servers != "" && c.NamesNamespace)))
 	if err == nil && !c.NamesNamespace && namesServer {
-		err = file.checkOwnServer(c.Servers)
+		err = file.checkOwnServer(ctx, c.Servers)
 	} else if !c.NamesNamespace {
 		c.Namespace = file.Namespace
 	}

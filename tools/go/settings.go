@@ -3,6 +3,7 @@ package driftlock
 // The host's settings file, which the `driftlock` command reads too.
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -149,14 +150,26 @@ func (c *Config) hostSettings(isSpare bool) (settingsFile, error) {
 
 // checkOwnServer is for a program that names its own server, and so locks in namespace 0. That is refused if the file
 // puts other programs of that server into another namespace.
-func (f *settingsFile) checkOwnServer(servers string) error {
-	own, _ := parseServers(servers) // resolve reports its mistakes
-	others, _ := parseServers(firstOf(f.Server, usualServer))
-	for _, each := range own {
-		if f.Namespace != 0 && among(each, others...) {
+func (f *settingsFile) checkOwnServer(ctx context.Context, servers string) error {
+	if f.Namespace == 0 {
+		return nil
+	}
+	others := spellings(ctx, firstOf(f.Server, usualServer))
+	for _, each := range spellings(ctx, servers) {
+		if among(each, others...) {
 			return fmt.Errorf("%s sets namespace %d for %s, but this program names that server and no namespace. Name the "+
 				"namespace too, or set DRIFTLOCK_NAMESPACE to %[2]d or 0", settingsPath(), f.Namespace, servers)
 		}
 	}
 	return nil
+}
+
+// spellings returns the servers' names and addresses. Connect reports their mistakes later.
+func spellings(ctx context.Context, servers string) []serverName {
+	all, _ := parseServers(servers)
+	addresses, _ := (&Config{Servers: servers}).resolve(ctx)
+	for _, each := range addresses {
+		all = append(all, serverName{each.Addr().String(), each.Port()})
+	}
+	return all
 }

@@ -141,7 +141,7 @@ export class LockManager implements AsyncDisposable {
   /**
    * Ends all waits and watches, and aborts the signals of all locks. A lock stays taken until its callback or its `using`
    * block ends. Any other lock is released after `timeout`, unless the program releases it earlier. This call waits for
-   * callbacks, for their grace or `timeout`; if a callback awaits it, it does not. `abandon` releases all locks at once.
+   * that, for `timeout` or a grace; if a callback awaits it, it does not. `abandon` releases all locks at once.
    */
   close(options?: { abandon?: boolean }): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

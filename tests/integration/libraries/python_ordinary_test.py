@@ -103,6 +103,85 @@ def case_a_future_keeps_the_lock_until_it_is_done(service):
     until("it is released", lambda: not holders())
 
 
+def case_a_cancelled_future_keeps_the_lock_while_its_thread_works(service):
+    client, holders = started(service)
+    go_on = threading.Event()
+    job = client.locked("job")(lambda: asyncio.get_running_loop().run_in_executor(None, go_on.wait, 60))
+
+    async def main():
+        for _ in "first call", "later call":
+            go_on.clear()
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(job(), 0.5)
+            await asyncio.sleep(0.2)
+            assert holders() == 1
+            go_on.set()
+            await asyncio.to_thread(until, "it is released", lambda: not holders())
+
+    asyncio.run(main())
+
+
+def case_a_function_and_its_generator_share_one_hold(service):
+    client, holders = started(service)
+
+    @client.locked("job")
+    def tokens():
+        first = client.query("job").token
+        return (client.query("job").token - first for _ in "ab")
+
+    assert list(zip(tokens(), tokens(), strict=True)) == 2 * [(0, 0)]
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        assert all(pool.submit(list, tokens()).result(60))
+    tokens()
+    until("a generator that is dropped holds nothing", lambda: not holders())
+
+
+def case_other_results_stay_what_they_are(service):
+    client, holders = started(service)
+
+    class Session(dict):
+        def __enter__(self):
+            return holders()
+
+        def __exit__(self, *error):
+            pass
+
+        @client.locked("job")
+        @classmethod
+        def make(cls):
+            return cls(a=1)
+
+    view, session = memoryview(b""), Session.make()
+    assert client.locked("job")(lambda: view)() is view
+    session.name = "mine"
+    assert isinstance(session, Session) and (session["a"], len(session), session.name) == (1, 1, "mine")
+    with session as inside:
+        assert inside == 1
+
+
+def case_a_close_releases_only_what_the_caller_uses(service):
+    client, holders = started(service)
+    has_read, go_on = threading.Event(), threading.Event()
+
+    def work(lock):
+        assert lock.token
+        has_read.set()
+        go_on.wait(60)
+        lock.release()
+
+    async def main():
+        own = await asyncio.wait_for(client.lock_async("own"), 60)
+        threading.Thread(target=work, args=(client.lock("job"),)).start()
+        has_read.wait(60)
+        client.close()
+        until("its own lock is released", lambda: not holders("own"))
+        assert holders() == 1 and not own.still_held()
+
+    asyncio.run(main())
+    go_on.set()
+    until("the other lock is released", lambda: not holders())
+
+
 def case_wrapped_coroutines_of_one_loop_take_turns(service):
     client, _ = started(service)
     inside = []

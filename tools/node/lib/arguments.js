@@ -89,7 +89,7 @@ function optionsAndCallback(rest) {
 
 /** @param {unknown} result What a callback has returned. */
 function finished(result) {
-  if (isGeneratorObject(result)) throw new TypeError(RUNS_LATER);
+  if (isGeneratorObject(result) || Object.prototype.toString.call(result) === "[object Iterator Helper]") throw new TypeError(RUNS_LATER);
   return result;
 }
 

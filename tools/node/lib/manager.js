@@ -164,10 +164,10 @@ class LockManager {
     const session = await this.#session?.catch(() => undefined);
     if (!session) return;
     const { scoped, bare } = this.#owner;
-    // The library waits for callbacks. Nothing tells whether the program will release a bare lock, so it gets some time.
+    // The library waits for a callback's grace. Nothing tells whether the program will release a bare lock, so it gets some time.
     await Promise.all([
       ask((call) => addon.close(call, session, 0)),
-      this.#until(() => bare.size === 0, this.#settings.timeout || USUAL_TIMEOUT_MS),
+      this.#until(() => bare.size + scoped.size === 0, this.#settings.timeout || USUAL_TIMEOUT_MS),
     ]);
     if (scoped.size === 0) await this.#releaseAll();
     else this.#owner.onRelease = () => void (scoped.size === 0 && this.#releaseAll());

@@ -188,8 +188,23 @@ test("a generator is refused, because it would run after the release", async () 
   }
   await assert.rejects(locks.request(name, work), TypeError);
   await assert.rejects(locks.request(name, () => work()), TypeError);
+  await assert.rejects(locks.request(name, () => [1].values().map(never)), TypeError);
   await assert.rejects(locks.lead(name, () => work()), TypeError);
   assert.equal(await isFree(name), true);
+});
+
+test("a close waits for a using block", async () => {
+  const own = new LockManager();
+  let closed, hasEnded;
+  {
+    const lock = await own.acquire(randomUUID());
+    const dispose = lock[Symbol.asyncDispose];
+    closed = own.close().then(() => hasEnded);
+    await sleep(200);
+    hasEnded = true;
+    await dispose.call(lock);
+  }
+  assert.equal(await closed, true);
 });
 
 test("a close waits for the callback of a request", async () => {

@@ -62,7 +62,7 @@ class Record(weakref.ref[Any]):
     grant: Grant
     marks: list[Mark]  # the Lock's, and its group's
     taker: User
-    checker: User  # the last other one that has checked the lock, else the taker
+    checker: User  # the last other one that has checked the lock or read its token, else the taker
     has_block: bool  # of an ExitStack
     is_handed_over: bool  # to work in another thread or task
 

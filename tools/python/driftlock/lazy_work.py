@@ -2,8 +2,10 @@
 takes its lock then."""
 
 import contextlib
+import functools
 import inspect
 import os
+import sys
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Iterable, Iterator
 from typing import Any
 
@@ -19,9 +21,12 @@ def cover_for(result: Any) -> Callable[[Guard, Any], Any] | None:
         return _iterated_async
     if inspect.isgenerator(result) or kind in (map, filter, zip, enumerate) or kind.__module__ == "itertools":
         return iterated
+    if not hasattr(kind, "__enter__") and not hasattr(kind, "__aenter__"):
+        return None
     # A file or a connection is a context manager too, but one that only cleans up.
-    is_resource = isinstance(result, os.PathLike) or (hasattr(kind, "close") and kind.__module__ != "contextlib")
-    return _Entered if not is_resource and (hasattr(kind, "__enter__") or hasattr(kind, "__aenter__")) else None
+    package = kind.__module__.partition(".")[0]
+    is_resource = package in sys.stdlib_module_names or hasattr(kind, "close") or isinstance(result, os.PathLike)
+    return None if is_resource and package != "contextlib" else _entered_like(kind)
 
 
 async def _awaited(guard: Guard, work: Awaitable[Any]) -> Any:
@@ -57,11 +62,10 @@ def _iterated_async(guard: Guard, work: AsyncGenerator[Any, Any]) -> Any:
 
 
 class _Entered:
-    """A context manager whose block runs under a guard. It has the attributes of the original."""
+    """A context manager whose block runs under a guard. Otherwise it acts as the original."""
 
     def __init__(self, guard: Guard, manager: Any) -> None:
-        self._guard, self._manager = guard, manager
-        self._blocks: list[Any] = []
+        vars(self).update(_guard=guard, _manager=manager, _blocks=[])
 
     def __getattr__(self, name: str) -> Any:
         return getattr(vars(self).get("_manager"), name)
@@ -91,3 +95,16 @@ class _Entered:
 
     async def __aexit__(self, *error: Any) -> Any:
         return await self._blocks.pop().__aexit__(*error)
+
+
+@functools.lru_cache
+def _entered_like(kind: type) -> type[_Entered]:
+    """Python looks special methods up in the class, past __getattr__."""
+    def forwarded(name: str) -> Callable[..., Any]:
+        return lambda self, *arguments, **named: getattr(self._manager, name)(*arguments, **named)
+
+    own = {*vars(_Entered), "__new__", "__del__", "__getattribute__", "__class__", "__init_subclass__",
+           "__subclasshook__", "__class_getitem__"}
+    special = {name: forwarded(name) for name in dir(kind)
+               if name.startswith("__") and name not in own and callable(getattr(kind, name, None))}
+    return type(kind.__name__, (_Entered,), {**special, "__class__": property(lambda _: kind)})

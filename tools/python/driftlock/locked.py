@@ -2,12 +2,14 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import functools
 import inspect
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterator
 from typing import Any, TypeVar, cast
 
 from . import custody, lazy_work
+from .asker import current_runner
 from .blocks import ExitMethod, Reusable
 from .errors import WrongArgument
 from .locks import Lock
@@ -34,6 +36,8 @@ class Locked(Reusable):
             async with self as lock:
                 return self._cover(await function(*arguments, **named), lock)
 
+        if isinstance(function, staticmethod | classmethod):
+            return cast(_Function, type(function)(self(function.__func__)))
         wrapper: Callable[..., Any]
         if inspect.isgeneratorfunction(function):
             wrapper = generate
@@ -52,6 +56,8 @@ class Locked(Reusable):
         async def run_async(*arguments: Any, **named: Any) -> Any:
             async with self as lock:
                 result = function(*arguments, **named)
+                if _outlasts_its_cancel(result):
+                    result = self._cover(result, lock)
                 return self._cover(await result if inspect.isawaitable(result) else result, lock)
 
         def run(*arguments: Any, **named: Any) -> Any:
@@ -77,14 +83,27 @@ class Locked(Reusable):
             if lock is None:
                 result.cancel()
                 raise WrongArgument("a task would run without the lock: put `locked` directly above the `async def`")
-            result.add_done_callback(functools.partial(_end, lock._again()))
-            return result
+            result.add_done_callback(functools.partial(_end, lock._again(is_handed_over=True)))
+            return asyncio.shield(result) if _outlasts_its_cancel(result) else result
         if (cover := lazy_work.cover_for(result)) is None:
             return result
         if lock is not None and self._options.get("hold_min"):
             raise WrongArgument(f"a {type(result).__name__} runs after its function, and would wait for `hold_min`: "
                                 "put `locked` directly above the function that does the work")
+        if cover is lazy_work.iterated and lock is not None:
+            return cover(self._going_on([lock._again(is_handed_over=False)]), result)
         return cover(self, result)
+
+    @contextlib.contextmanager
+    def _going_on(self, carried: list[Lock]) -> Iterator[None]:
+        """Continues the hold of a function in the generator that it has returned. Another thread takes a new one."""
+        grant = carried[0]._grant
+        if grant is None or self._client._custody.grants.own(grant.name, current_runner()) is not grant:
+            carried.pop()._give_up()
+        with self:
+            while carried:
+                carried.pop()._give_up()
+            yield
 
     def __enter__(self) -> Lock:
         return self._keep(self._statement(), self._client._lock(self._key, **self._options))
@@ -97,6 +116,11 @@ class Locked(Reusable):
     async def _take_async(self) -> Lock:
         lock: Lock = await self._client._lock_async(self._key, **self._options)
         return lock
+
+
+def _outlasts_its_cancel(result: Any) -> bool:
+    """Cancelling a future that is no task, such as that of run_in_executor(), does not stop its work."""
+    return asyncio.isfuture(result) and not isinstance(result, asyncio.Task)
 
 
 def _end(lock: Lock, _: object) -> None:

@@ -52,6 +52,7 @@ class Lock:
 
     @property
     def token(self) -> int:
+        self._note_user()
         grant = self._grant
         return self._last_token if grant is None else grant.hold.token
 
@@ -78,9 +79,12 @@ class Lock:
     def still_held(self) -> bool:
         """Whether a step may begin: the lock is sure to be held for a grace. Once false, it is true again only if the
         lock is resumed."""
+        self._note_user()
+        return self._left_ns() > 0
+
+    def _note_user(self) -> None:
         if (record := self._record) is not None and (user := current_user()) != record.taker:
             record.checker = user
-        return self._left_ns() > 0
 
     def await_resume(self) -> bool:
         """Waits while the lock is suspended. True if it is held, with the same token; false if it is lost."""
@@ -209,13 +213,13 @@ class Lock:
         self._client._custody.give_up(record)
         self._record = None
 
-    def _again(self) -> "Lock":
-        """A further Lock of this hold, for work that another thread or task does."""
+    def _again(self, is_handed_over: bool) -> "Lock":
+        """A further Lock of this hold, for later work. Work that is handed over runs in another thread or task."""
         if (grant := self._grant) is None:
             raise self._lost()
         again = Lock(self._client, grant, self.key)
         assert again._record
-        again._record.is_handed_over = True
+        again._record.is_handed_over = is_handed_over
         self._client._custody.grants.join(grant, again._record)
         return again
 

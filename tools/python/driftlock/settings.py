@@ -2,15 +2,16 @@
 
 docs/clients.md, "Settings"."""
 
+import contextlib
 import logging
 import os
 import re
 from typing import Any, NamedTuple
 
 from . import toml_file
-from .addresses import parse_servers
+from .addresses import Endpoint, ServerNames, parse_servers
 from .description import TEXT_BYTES_MAX, Telling, listed
-from .errors import DriftlockError, WrongArgument
+from .errors import DriftlockError, NodeSilent, WrongArgument
 
 _LOG = logging.getLogger("driftlock")
 _USUAL_PATH = "/etc/driftlock/client.toml"
@@ -56,9 +57,15 @@ def host_settings(servers: str | None, namespace: int | None, has_key: bool) -> 
 def _check_own_server(servers: str, file: dict[str, Any], path: str) -> None:
     """The program locks in namespace 0. That is refused if the file puts others of that server elsewhere."""
     number = file.get("namespace")
-    if number and set(parse_servers(servers)) & set(parse_servers(file.get("server", _USUAL_SERVER))):
+    if number and _spellings(servers) & _spellings(file.get("server", _USUAL_SERVER)):
         raise WrongArgument(f"{path} sets namespace {number} for {servers}, but this program names that server and no "
                             f"namespace. Name the namespace too, or set DRIFTLOCK_NAMESPACE to {number} or 0")
+
+
+def _spellings(servers: str) -> set[Endpoint]:
+    with contextlib.suppress(NodeSilent):
+        return {*parse_servers(servers), *ServerNames(servers).endpoints()}
+    return set(parse_servers(servers))
 
 
 def _number_in(variable: str) -> int | None:

@@ -54,7 +54,7 @@ final class Grant<T> extends CompletableFuture<T> {
   public T get(long time, TimeUnit unit) throws InterruptedException, ExecutionException, TimeoutException {
     addCaller();
     try {
-      return super.get(time, unit);
+      return taken(super.get(time, unit));
     } catch (InterruptedException | TimeoutException error) {
       synchronized (dependents) {
         if (lease == null) {
@@ -66,7 +66,7 @@ final class Grant<T> extends CompletableFuture<T> {
       if (error instanceof InterruptedException) {
         Thread.currentThread().interrupt();
       }
-      return super.join(); // the grant has come first, and counts as seen
+      return taken(super.join()); // the grant has come first, and counts as seen
     }
   }
 
@@ -82,12 +82,22 @@ final class Grant<T> extends CompletableFuture<T> {
   @Override
   public T join() {
     addCaller();
-    return super.join();
+    return taken(super.join());
   }
 
   @Override
   public T getNow(T absent) {
     return isDone() ? join() : absent;
+  }
+
+  /** The only thread that has waited for the result counts as the one that took the lease. */
+  private T taken(T result) {
+    synchronized (dependents) {
+      if (lease != null && callers == 1) {
+        lease.setTaker();
+      }
+    }
+    return result;
   }
 
   private void addCaller() {

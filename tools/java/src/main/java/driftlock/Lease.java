@@ -66,6 +66,7 @@ public final class Lease implements AutoCloseable {
   /** Returns the fencing token, which rises with every grant. Pass it to what the lock guards. */
   public long token() {
     setUnseen(false);
+    forgotten.noteCheck();
     return token;
   }
 
@@ -221,7 +222,7 @@ public final class Lease implements AutoCloseable {
     return read(held -> Native.beginWork(held, graceNanos, stepsDown), false) && !session.isClosed();
   }
 
-  /** A close by this thread then releases the lock, unless another thread checks it. */
+  /** A close by this thread then releases the lock, unless another thread checks it or reads its token. */
   void setTaker() {
     forgotten.setTaker(Thread.currentThread());
   }

@@ -109,6 +109,31 @@ final class LeaseTest extends WithNode {
   }
 
   @Test
+  void aCloseReleasesWhatOnlyTheCallerUses() throws Exception {
+    Lease lease = client.acquireAsync(name, EXCLUSIVE).get();
+    client.close();
+    assertTrue(!lease.isHeld() && isFree());
+  }
+
+  @Test
+  void aCloseWaitsForAThreadThatHasReadTheToken() throws Exception {
+    Lease lease = client.acquire(name);
+    CountDownLatch hasRead = new CountDownLatch(1);
+    Task<Boolean> worker = new Task<>(() -> {
+      try (lease) {
+        assertTrue(lease.token() != 0);
+        hasRead.countDown();
+        Thread.sleep(300);
+        return isFree();
+      }
+    });
+    hasRead.await();
+    client.close();
+    assertFalse(worker.get());
+    assertTrue(isFree());
+  }
+
+  @Test
   void aLongestHoldEndsAHang() throws Exception {
     Lease lease = client.acquire(name, EXCLUSIVE.holdMax(SHORT));
     other.acquire(name).close();
