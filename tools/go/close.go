@@ -68,7 +68,7 @@ func (c *Client) beginClose() {
 		}
 	})
 	if hasPlainLocks {
-		time.AfterFunc(collectAfter, c.collectForgotten)
+		go c.collectForgotten()
 	}
 	go c.completeClose(ends)
 }
@@ -77,10 +77,13 @@ func greatest(a, b time.Duration) time.Duration { return time.Duration(greater(i
 
 // collectForgotten lets the finalizers of forgotten locks run, which release them.
 func (c *Client) collectForgotten() {
-	select {
-	case <-c.closing.released:
-	default:
-		runtime.GC()
+	for pause := collectAfter; pause < time.Minute; pause *= 4 {
+		select {
+		case <-c.closing.released:
+			return
+		case <-time.After(pause):
+			runtime.GC()
+		}
 	}
 }
 

@@ -174,7 +174,7 @@ func TestOnlyALostLockIsLogged(t *testing.T) {
 	equal(t, strings.Contains(<-lines, fmt.Sprintf(`"logged" with token %d is lost`, lost.Token())), true)
 	defer runtime.KeepAlive(must(c.Lock(background, "overdue", HoldMax(time.Millisecond))))
 	equal(t, strings.Contains(<-lines, "longest hold"), true)
-	c.Close()
+	c.Abandon()
 	equal(t, len(lines), 0)
 }
 

@@ -18,13 +18,13 @@ func isBusy(c *Client, name string) bool {
 func TestAKeptLockOutlivesItsClient(t *testing.T) {
 	c, other := connect(t), connect(t)
 	lock := must(c.Lock(background, "kept/a b", Value("why")))
-	handle := must(lock.Keep(background, time.Hour))
-	c.Close()
+	handle, token := must(lock.Keep(background, time.Hour)), lock.Token()
+	equal(t, c.Close(), nil)
 	equal(t, isBusy(other, "kept/a b"), true)
 	state := must(other.Query(background, "kept/a b"))
 	equal(t, []any{state.IsKept, state.Holder.Value}, []any{true, "why"})
 	equal(t, must(other.List(background, "kept/")),
-		[]LockInUse{{Name: "kept/a b", Holders: 1, Token: lock.Token(), IsKept: true}})
+		[]LockInUse{{Name: "kept/a b", Holders: 1, Token: token, IsKept: true}})
 	equal(t, other.ExtendKept(background, handle+"\r\n", 2*time.Hour), nil)
 	equal(t, other.ExtendKept(background, handle, 31*24*time.Hour) != nil, true)
 	equal(t, other.ReleaseKept(background, "dlk1:x") != nil, true)

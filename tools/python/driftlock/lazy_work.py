@@ -14,7 +14,7 @@ Guard = Any  # takes the lock for each `with` or `async with`
 
 def cover_for(result: Any) -> Callable[[Guard, Any], Any] | None:
     """What makes the result run under a guard. None for a plain value."""
-    kind = type(result)
+    kind: Any = type(result)
     if inspect.isawaitable(result):
         return _awaited
     if inspect.isasyncgen(result):
@@ -105,6 +105,6 @@ def _entered_like(kind: type) -> type[_Entered]:
 
     own = {*vars(_Entered), "__new__", "__del__", "__getattribute__", "__class__", "__init_subclass__",
            "__subclasshook__", "__class_getitem__"}
-    special = {name: forwarded(name) for name in dir(kind)
-               if name.startswith("__") and name not in own and callable(getattr(kind, name, None))}
-    return type(kind.__name__, (_Entered,), {**special, "__class__": property(lambda _: kind)})
+    special: dict[str, Any] = {name: forwarded(name) for name in dir(kind)
+                               if name.startswith("__") and name not in own and callable(getattr(kind, name, None))}
+    return type(kind.__name__, (_Entered,), dict(special, __class__=property(lambda _: kind)))

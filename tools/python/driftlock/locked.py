@@ -84,7 +84,7 @@ class Locked(Reusable):
                 result.cancel()
                 raise WrongArgument("a task would run without the lock: put `locked` directly above the `async def`")
             result.add_done_callback(functools.partial(_end, lock._again(is_handed_over=True)))
-            return asyncio.shield(result) if _outlasts_its_cancel(result) else result
+            return asyncio.shield(cast(Any, result)) if _outlasts_its_cancel(result) else result
         if (cover := lazy_work.cover_for(result)) is None:
             return result
         if lock is not None and self._options.get("hold_min"):
