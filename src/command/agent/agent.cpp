@@ -79,8 +79,9 @@ void log_death(const Report& report, const Will& will, pid_t process) {
 const char* explanation_of(BlindSpot spot) {
   switch (spot) {
     case BlindSpot::kProcesses:
-      return "a client is outside the agent's pid namespace: its death is reported, but nothing "
-             "warns before; run the agent in the host's pid namespace";
+      return "a client is outside the agent's pid namespace: nothing warns before it fails, and "
+             "only the death of a `driftlock run` is reported; run the agent in the host's pid "
+             "namespace";
     case BlindSpot::kControlGroups:
       return "the agent cannot see a client's control group: that client's memory limit and quota "
              "are not followed; give the agent the host's /sys/fs/cgroup and cgroup namespace";
@@ -146,7 +147,8 @@ int agent_command(const AgentSettings& settings, const Report& report) {
     report.note("waits for a processor are not measured: " + run_queue.error().message);
   HostReader host(times_waits ? std::move(run_queue).value() : nullptr);
   const std::size_t clients_max = make_room_for_clients();
-  WatchedClients clients(listeners, clients_max, std::bind_front(log_death, report),
+  WatchedClients clients(listeners, clients_max, host.processes(),
+                         std::bind_front(log_death, report),
                          std::bind_front(&HostReader::take_report, &host));
   report.result({{"ready", path}, {"clients_max", clients_max}, {"run_queue", times_waits}},
                 "driftlock agent ready at " + printable(path) + ", for up to " +

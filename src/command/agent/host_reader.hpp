@@ -37,6 +37,7 @@ class HostReader {
   // Covers the process's descendants too.
   [[nodiscard]] const Reading& read(pid_t process);
   [[nodiscard]] ProgramReport::Answer take_report(pid_t watched, const ProgramReport& report);
+  [[nodiscard]] ProcessTable& processes() { return processes_; }
   [[nodiscard]] const std::set<BlindSpot>& blind_spots() const { return blind_spots_; }
 
  private:

@@ -25,29 +25,61 @@ std::optional<ProcessStatus> status_of(pid_t process) {
   return ProcessStatus{
       .pid = process,
       .parent = static_cast<pid_t>(field[4]),
+      .group = static_cast<pid_t>(field[5]),
+      .session = static_cast<pid_t>(field[6]),
       .is_stopped = state == "T" || state == "t",
       .started_ticks = field[22],
       .processor_ms = (field[14] + field[15] + field[16] + field[17]) * 1000 / ticks_per_second,
       .faults = field[10] + field[11] + field[12] + field[13],
+      .faults_of_children = field[11] + field[13],
       .threads = field[20],
       .virtual_bytes = field[23],
       .resident_bytes = field[24] * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE))};
 }
 
+void ProcessTable::add(const ProcessStatus& status, std::uint64_t scan) {
+  Entry& entry = entries_[status.pid];
+  children_.erase({entry.parent, status.pid});
+  entry = {status.parent, status.started_ticks, scan};
+  children_.emplace(status.parent, status.pid);
+}
+
 void ProcessTable::refresh() {
   const std::unique_ptr<DIR, int (*)(DIR*)> folder(opendir("/proc"), closedir);
-  std::map<pid_t, pid_t> ended = std::exchange(parents_, {});
-  while (const dirent* entry = folder ? readdir(folder.get()) : nullptr) {
+  if (!folder) return;
+  ++scans_;
+  std::map<pid_t, Entry> ended = std::exchange(entries_, {});
+  while (const dirent* entry = readdir(folder.get())) {
     const auto process = static_cast<pid_t>(leading_number(entry->d_name));
     if (process == 0) continue;
     if (auto known = ended.extract(process)) {
-      parents_.insert(parents_.end(), std::move(known));
+      entries_.insert(entries_.end(), std::move(known));
     } else if (const std::optional<ProcessStatus> status = status_of(process)) {
-      parents_[process] = status->parent;
-      children_.emplace(status->parent, process);
+      add(*status, scans_);
     }
   }
-  for (const auto& [process, parent] : ended) children_.erase({parent, process});
+  for (const auto& [process, entry] : ended) children_.erase({entry.parent, process});
+}
+
+std::vector<pid_t> ProcessTable::add_line(pid_t process) {
+  constexpr std::size_t kAncestorsMax = 64;
+  std::vector<pid_t> ancestors;
+  for (auto each = status_of(process); each && ancestors.size() < kAncestorsMax;
+       each = status_of(each->parent)) {
+    const auto known = entries_.find(each->pid);
+    if (known == entries_.end() || known->second.started_ticks != each->started_ticks)
+      add(*each, 0);
+    if (each->pid != process) ancestors.push_back(each->pid);
+  }
+  return ancestors;
+}
+
+std::vector<pid_t> ProcessTable::children_of(pid_t parent) const {
+  std::vector<pid_t> children;
+  for (auto each = children_.lower_bound({parent, 0});
+       each != children_.end() && each->first == parent; ++each)
+    children.push_back(each->second);
+  return children;
 }
 
 std::vector<ProcessStatus> ProcessTable::tree_of(pid_t root) const {

@@ -29,9 +29,10 @@ Witness::Send WatchedClients::WatchedClient::sender() const {
 }
 
 WatchedClients::WatchedClients(std::vector<int> listeners, std::size_t clients_max,
-                               OnDeath on_death, OnReport on_report)
+                               ProcessTable& processes, OnDeath on_death, OnReport on_report)
     : listeners_(std::move(listeners)),
       clients_max_(clients_max),
+      processes_(processes),
       on_death_(std::move(on_death)),
       on_report_(std::move(on_report)),
       poll_(epoll_create1(EPOLL_CLOEXEC)) {
@@ -140,8 +141,13 @@ void WatchedClients::adopt(Number number, Registration registration) {
   client.path = NoticePath(std::move(registration.udp));
   client.process = std::move(registration.process);
   client.end = std::move(registration.end);
-  client.pid = pid_of(client.process.get());
+  const pid_t former_pid = std::exchange(client.pid, pid_of(client.process.get()));
   pids_.insert(client.pid);
+  if (client.end.is_open()) {
+    processes_.add_line(client.pid);
+  } else if (const auto status = status_of(client.pid); status && client.pid != former_pid) {
+    client.descendants.emplace(*status, processes_);
+  }
   watch(client.sign_of_death(), number);
   // If a whole container is killed, nobody is left in it to make `end` readable.
   client.container = client.end.is_open() ? open_container_init(client.pid) : Descriptor();
@@ -165,6 +171,18 @@ void WatchedClients::remove(Number number) {
   clients_.erase(number);
 }
 
+// `run` makes its `end` readable only after its whole job. If the agent cannot see a process, it
+// cannot see that process's children either.
+bool WatchedClients::may_work_on(Number number) {
+  WatchedClient& client = clients_.at(number);
+  if (client.end.is_open()) return false;
+  if (!client.descendants) return true;
+  if (client.survivor.is_open() && !is_readable(client.survivor.get())) return true;
+  client.survivor = client.descendants->find_survivor(processes_);
+  if (client.survivor.is_open()) watch(client.survivor.get(), number);
+  return client.survivor.is_open();
+}
+
 void WatchedClients::check_death(Number number) {
   const auto has_ended = [&] {
     const auto found = clients_.find(number);
@@ -176,7 +194,7 @@ void WatchedClients::check_death(Number number) {
   // All that the client has ever sent has arrived by now.
   read_connection(number);
   accept_clients();
-  if (!has_ended()) return;
+  if (!has_ended() || may_work_on(number)) return;
   WatchedClient& client = clients_.at(number);
   const Nanoseconds now_ns = monotonic_ns();
   client.witness->died(now_ns);
@@ -196,13 +214,16 @@ bool WatchedClients::report_some(HostReader& host, const Witness::PathOf& path_o
     if (!client.witness || client.witness->has_died()) continue;
     if (!client.connection.is_open() &&
         ++client.rounds_unconnected >
-            (is_readable(client.process.get()) ? kRoundsEndedMax : kRoundsUnconnectedMax)) {
+            (is_readable(client.process.get()) && !client.survivor.is_open()
+                 ? kRoundsEndedMax
+                 : kRoundsUnconnectedMax)) {
       remove(cursor_);
       continue;
     }
     client.receive();
     const HostReader::Reading& reading = host.read(client.pid);
     if (is_readable(client.process.get())) continue;  // the pid may be another process's by now
+    if (client.descendants) client.descendants->follow(processes_);
     client.witness->report(reading.host, reading.usage, path_of, monotonic_ns(), client.sender());
   }
   return true;

@@ -1,8 +1,8 @@
 // WatchedClients: the clients that have left a will with this agent. One thread.
 //
-// Invariant: a client counts as dead only if its pidfd, or the descriptor that it named instead, is
-// readable or its whole container has ended, and no withdrawal is waiting. A connection that closes
-// says nothing.
+// Invariant: a client counts as dead only if its pidfd is readable and no descendant is left, or
+// the descriptor that it named instead is readable, or its whole container has ended; and only if
+// no withdrawal is waiting. A connection that closes says nothing.
 #pragma once
 
 #include <sys/types.h>
@@ -13,6 +13,7 @@
 
 #include "src/agent/witness.hpp"
 #include "src/command/agent/agent_socket.hpp"
+#include "src/command/agent/descendants.hpp"
 #include "src/command/agent/host_reader.hpp"
 #include "src/command/agent/notice_path.hpp"
 
@@ -22,8 +23,8 @@ class WatchedClients {
  public:
   using OnDeath = std::function<void(const Will&, pid_t)>;
   using OnReport = std::function<ProgramReport::Answer(pid_t watched, const ProgramReport&)>;
-  WatchedClients(std::vector<int> listeners, std::size_t clients_max, OnDeath on_death,
-                 OnReport on_report);
+  WatchedClients(std::vector<int> listeners, std::size_t clients_max, ProcessTable& processes,
+                 OnDeath on_death, OnReport on_report);
 
   // Readable if turn() has work.
   [[nodiscard]] int descriptor() const { return poll_.get(); }
@@ -45,6 +46,8 @@ class WatchedClients {
     Descriptor end;
     Descriptor container;  // with `end`: a pidfd of the client's process 1, if that is known
     pid_t pid = 0;         // in the agent's pid namespace; 0 if it is not visible there
+    std::optional<Descendants> descendants;  // without `end`, if the process is visible
+    Descriptor survivor;  // a pidfd of the descendant that the report of the death waits for
     std::uint32_t rounds_unconnected = 0;
 
     [[nodiscard]] int sign_of_death() const { return end.is_open() ? end.get() : process.get(); }
@@ -60,10 +63,12 @@ class WatchedClients {
   void adopt(Number number, Registration registration);
   void forget_will(Number number);
   void check_death(Number number);
+  [[nodiscard]] bool may_work_on(Number number);
   void remove(Number number);
 
   const std::vector<int> listeners_;
   const std::size_t clients_max_;
+  ProcessTable& processes_;
   const OnDeath on_death_;
   const OnReport on_report_;
   Descriptor poll_;
