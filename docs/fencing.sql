@@ -7,6 +7,12 @@
 --
 -- For exclusive locks. Holders of a semaphore, or of a shared lock, would fence each other off.
 
+-- A holder that freezes within a transaction keeps its row locks, and the next holder would wait for it.
+-- So each connection lets the database end such a transaction before the lease ends: after at most two
+-- thirds of the term, which is 5 s by default. In MariaDB: SET idle_transaction_timeout = 3. SQLite has no
+-- such setting: there, commit each statement at once, and do without the gate below.
+SET idle_in_transaction_session_timeout = '3s';
+
 CREATE TABLE account (
   id      BIGINT PRIMARY KEY,
   balance BIGINT NOT NULL,

@@ -6,6 +6,7 @@ usage: fenced_database_test.py DRIFTLOCKD DRIFTLOCK
 
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -75,6 +76,31 @@ def check_sleeper(server, keys, dsn, left):
     assert int(run_example(server, keys, dsn, "withdraw", "7", "0")) == left - 1
 
 
+def check_frozen_transaction(dsn):
+    """Two holders run the statements of the manual. The first never commits, and the second must not wait for it."""
+    import psycopg2  # pylint: disable=import-outside-toplevel
+    text = re.sub("--.*", "", (PYTHON.parents[1] / "docs/fencing.sql").read_text())
+    statements = [each.strip() for each in text.split(";") if each.strip()]
+    first, second = (psycopg2.connect(dsn, options="-c search_path=manual -c lock_timeout=60s") for _ in range(2))
+    with first, first.cursor() as cursor:
+        cursor.execute("CREATE SCHEMA manual")
+        for statement in statements:
+            if statement.startswith(("CREATE", "INSERT")):
+                cursor.execute(statement)
+    for database, token in (first, "1099511627781"), (second, "1099511627782"):
+        cursor = database.cursor()
+        for statement in statements:
+            if not statement.startswith(("CREATE", "INSERT")):
+                cursor.execute(statement.replace("1099511627781", token))
+                assert statement.startswith("SET") or cursor.rowcount == 1, statement
+    second.commit()
+    try:
+        first.commit()
+        raise AssertionError("the frozen holder has committed")
+    except psycopg2.Error:
+        pass
+
+
 def main():
     if not _has_driver():
         skip("python3-psycopg2 is not installed")
@@ -86,6 +112,7 @@ def main():
             node.wait_for("ready:")
             run_example(server, keys, dsn, "create", "7", str(START))
             check_sleeper(server, keys, dsn, check_together(server, keys, dsn))
+            check_frozen_transaction(dsn)
     print("ok")
 
 
