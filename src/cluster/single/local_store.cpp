@@ -10,15 +10,18 @@ namespace {
 
 constexpr std::uint64_t kOutdatedBytesMin = 1 << 16;  // that are worth writing the whole file
 constexpr int kSlowestUptime = 1000;                  // the uptime may run slow by 1 part in 1,000
-// A restart prolongs each lock by that part of the file's age, so the file is kept young.
-constexpr Duration kRewrittenAfter{600 * kSecond};
+// A reboot prolongs each lock by the file's age, so the file is kept young.
+constexpr Duration kRewrittenAfter{60 * kSecond};
 
-// Errs towards a later end.
+// Errs towards a later end. After a reboot, only the new uptime has certainly passed. But that may
+// be another machine's, so it shortens no lock.
 Duration steps_since(const KeptContent& file, const ClockNow& now, const Uptime& uptime) {
-  if (uptime.boot == 0 || uptime.boot != file.written.boot) return {};
-  const Duration passed = UpInstant{uptime.up_ns} - UpInstant{file.written.up_ns};
-  return now.tai(now.latest()) -
-         (TaiInstant{file.written_tai_ns} + (passed - passed / kSlowestUptime));
+  if (uptime.boot == 0 || file.written.boot == 0) return {};
+  const bool has_rebooted = uptime.boot != file.written.boot;
+  const Duration passed(uptime.up_ns - (has_rebooted ? 0 : file.written.up_ns));
+  const Duration steps = now.tai(now.latest()) -
+                         (TaiInstant{file.written_tai_ns} + (passed - passed / kSlowestUptime));
+  return has_rebooted ? std::max(steps, Duration::zero()) : steps;
 }
 
 StoredHold later_by(const std::string& record, Duration by) {

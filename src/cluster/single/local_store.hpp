@@ -3,8 +3,8 @@
 // SingleNode.
 //
 // The kept locks' ends are steady times here, and times of day in the file. A node that starts in
-// the same boot learns from the file how far its clock was stepped meanwhile. After a reboot only
-// the time of day counts.
+// the same boot learns from the file how far its clock was stepped meanwhile. After a reboot it
+// cannot tell a step from its downtime, so the downtime does not count.
 //
 // Invariant: a request that changes a kept lock is answered as applied only once the file has it.
 #pragma once
