@@ -178,7 +178,9 @@ void JobControl::check_lease() {
 
 void JobControl::check_kill() {
   const UpInstant now = host_.now();
-  if (is_ending() && host_.lease().left <= terms_.kill_ahead() && now < kill_at_) {
+  // A job that may resume is frozen at the end of the lease, and keeps the rest of its grace.
+  const bool may_resume = terms_.resumes() && !is_lost();
+  if (is_ending() && !may_resume && host_.lease().left <= terms_.kill_ahead() && now < kill_at_) {
     if (outcome_.lost == Cause::kTakenBack) host_.tell(Notice::kGraceIsCut);
     kill_at_ = now;
   }

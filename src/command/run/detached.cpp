@@ -1,6 +1,7 @@
 #include "src/command/run/detached.hpp"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -139,6 +140,7 @@ Result<DetachedLock> read_state(const std::string& path, std::uint16_t namespace
     lock.key = key;
     lock.token = object.at("token");
     lock.handle = object.value("handle", "");
+    lock.taker = object.value("taker", Lineage());
     if (!lock.handle.empty()) return lock;
     lock.session.session_id = object.at("session_id");
     lock.session.owner.ipv4 = object.value("owner_ipv4", std::uint32_t{0});
@@ -191,6 +193,45 @@ void write_lasting_copy(const DetachedLock& lock, const std::string& text) {
     static_cast<void>(write_state(place / free_name({place}, lock), text));
 }
 
+// One job's `unlock` ends while the next job's `lock` begins.
+Descriptor lock_states() {
+  const Result<std::string> place = place_to_write();
+  Descriptor folder(place.ok() ? open(place->c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1);
+  flock(folder.get(), LOCK_EX);
+  return folder;
+}
+
+// Calls change(LapsedHolds&) for the holds of that lock at its server, and stores the outcome.
+template <typename Change>
+void change_lapsed(const DetachedLock& lock, const Change& change) {
+  const std::string name = file_names(lock.namespace_id, lock.key, lock.server)[1] + ".lapsed";
+  std::string path = existing_path(places(), name);
+  std::string before;
+  std::getline(std::ifstream(path), before, '\0');
+  LapsedHolds lapsed(before, SystemClock().read().tai_ns);
+  change(lapsed);
+  const std::string text = lapsed.text();
+  if (text == before) return;
+  if (const Result<std::string> place = place_to_write(); path.empty() && place.ok())
+    path = place.value() + "/" + name;
+  if (text.empty() || !write_state(path, text).ok()) unlink(path.c_str());
+}
+
+// `token`: 0 for any hold of the lock.
+void remove_states(const DetachedLock& lock, std::uint64_t token) {
+  std::vector<std::string> directories = places();
+  directories.push_back(lasting_place());
+  for (const std::string& directory : directories) {
+    for (const std::string& name : file_names(lock.namespace_id, lock.key, lock.server)) {
+      const std::string path = existing_path({directory}, name);
+      if (path.empty()) continue;
+      const Result<DetachedLock> known = read_state(path, lock.namespace_id, lock.key);
+      if (!known.ok() || (known->server == lock.server && (token == 0 || known->token == token)))
+        unlink(path.c_str());
+    }
+  }
+}
+
 }  // namespace
 
 Status check_detachable(std::uint16_t namespace_id, const std::string& key,
@@ -200,22 +241,26 @@ Status check_detachable(std::uint16_t namespace_id, const std::string& key,
   const std::string path = existing_path(namespace_id, key, server);
   if (path.empty()) return done();
   const Result<DetachedLock> before = read_state(path, namespace_id, key);
-  if (!before.ok()) return before.error();
-  const Nanoseconds left_ns = before->session.lease_end_ns - SystemClock().read().tai_ns;
-  if (left_ns <= 0) return done();  // the node has the last word on whether it is free
-  return Error{"a lock on " + printable(key) + " is detached already, until " +
-               format_until(left_ns) + ": " + unlock_line(namespace_id, key) + " releases it"};
+  return before.ok() ? done() : before.error();
 }
 
 Result<std::string> save_detached(const DetachedLock& lock) {
   const Result<std::string> place = place_to_write();
   if (!place.ok()) return place;
-  forget_detached(lock);  // wherever one of before may lie
+  const Descriptor turn = lock_states();
+  const Lineage taker = lock.taker.empty() ? own_lineage() : lock.taker;
+  if (const Result<DetachedLock> before = load_detached(lock.namespace_id, lock.key, lock.server);
+      before.ok() && before->server == lock.server && before->token != lock.token) {
+    change_lapsed(lock,
+                  [&](LapsedHolds& lapsed) { lapsed.add(before->token, before->taker, taker); });
+  }
+  remove_states(lock, 0);
   const std::string path = place.value() + "/" + free_name(places(), lock);
   json object{{"server", lock.server},
               {"namespace", lock.namespace_id},
               {"key", lock.key},
-              {"token", lock.token}};
+              {"token", lock.token},
+              {"taker", taker}};
   object.update(lock.handle.empty() ? session_fields(lock.session) : json{{"handle", lock.handle}});
   const std::string text = object.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
   if (const Status written = write_state(path, text); !written.ok()) return written.error();
@@ -242,16 +287,18 @@ Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string
 }
 
 void forget_detached(const DetachedLock& lock) {
-  std::vector<std::string> directories = places();
-  directories.push_back(lasting_place());
-  for (const std::string& directory : directories) {
-    for (const std::string& name : file_names(lock.namespace_id, lock.key, lock.server)) {
-      const std::string path = existing_path({directory}, name);
-      if (path.empty()) continue;
-      const Result<DetachedLock> known = read_state(path, lock.namespace_id, lock.key);
-      if (!known.ok() || known->server == lock.server) unlink(path.c_str());
-    }
-  }
+  const Descriptor turn = lock_states();
+  remove_states(lock, lock.token);
+  change_lapsed(lock, [&lock](LapsedHolds& lapsed) { lapsed.remove(lock.token); });
+}
+
+MeantHold find_meant_hold(const DetachedLock& current, bool releases) {
+  const Descriptor turn = lock_states();
+  MeantHold meant = MeantHold::kCurrent;
+  change_lapsed(current, [&](LapsedHolds& lapsed) {
+    meant = lapsed.find_meant(own_lineage(), current.token, current.taker, releases);
+  });
+  return meant;
 }
 
 std::string unlock_line(std::uint16_t namespace_id, const std::string& key) {

@@ -1,14 +1,18 @@
 #include "src/command/run/enclosing.hpp"
 
+#include <unistd.h>
+
 #include <cstdlib>
 #include <string>
 
+#include "src/command/agent/process_table.hpp"
 #include "src/wire/slots.hpp"
 
 namespace driftlock::cli {
 namespace {
 
 constexpr const char* kEnclosingVariable = "DRIFTLOCK_ENCLOSING";
+constexpr const char* kFreezerVariable = "DRIFTLOCK_FREEZER";
 
 std::string enclosing_holds() {
   const char* const words = std::getenv(kEnclosingVariable);
@@ -27,6 +31,21 @@ std::string word_before_token(const HoldSettings& settings) {
 void note_enclosing_hold(const HoldSettings& settings, std::uint64_t token) {
   const std::string words = enclosing_holds() + word_before_token(settings) + std::to_string(token);
   setenv(kEnclosingVariable, words.c_str(), 1);
+  if (settings.resume_within_ns != 0) setenv(kFreezerVariable, std::to_string(getpid()).c_str(), 1);
+}
+
+// A daemon that a job has left behind has the variable too, but is no longer below that keeper.
+Status check_no_enclosing_freezer() {
+  const char* const freezer = std::getenv(kFreezerVariable);
+  if (freezer == nullptr) return done();
+  for (auto each = status_of(getppid()); each; each = status_of(each->parent)) {
+    if (std::to_string(each->pid) != freezer) continue;
+    return Error{
+        "the command is not started, because an enclosing `run` or `lead` has --resume-within: if "
+        "that resumes, it wakes this job even without this job's lock. Give --resume-within only "
+        "to the innermost `run`"};
+  }
+  return done();
 }
 
 // The node decides: the word may be of another service, or of a hold that has ended. A reader

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "hw/client/connect.hpp"
 #include "hw/client/key_file.hpp"
@@ -153,6 +154,14 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
   return taken;
 }
 
+// While a host boots, its name server or its route to the nodes may still be missing. A signal that
+// ends the program stays pending.
+void await_network(const std::string& server, Nanoseconds end_ns) {
+  while (!UdpTransport::open(server).ok() && local_now_ns() < end_ns &&
+         Signals::ending_signal() == 0)
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+}
+
 }  // namespace
 
 Connection connect(const HoldSettings& settings, Signals& signals,
@@ -186,9 +195,13 @@ Connection connect(const HoldSettings& settings, Signals& signals,
   options.namespace_id = settings.namespace_id;
   options.patience_ns = settings.timeout_ns;
   const Nanoseconds began_ns = local_now_ns();
-  if (has_limited_wait(settings))
-    options.connect_ns = saturating_add(
-        settings.wait_ns, client::patience_after(settings.wait_ns, settings.timeout_ns));
+  if (has_limited_wait(settings)) {
+    const Nanoseconds end_ns = saturating_add(began_ns, settings.wait_ns);
+    await_network(settings.server, end_ns);
+    options.connect_ns =
+        saturating_add(std::max<Nanoseconds>(end_ns - local_now_ns(), 0),
+                       client::patience_after(settings.wait_ns, settings.timeout_ns));
+  }
   options.agent = std::move(agent);
   options.on_event = [&signals](const client::Event& event) {
     if (event.kind == client::EventKind::kCannotResume) warn_if_room(client::kCannotResumeText);
@@ -391,15 +404,17 @@ int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& 
     return report.fail(connection.exit_code, "no_session", connection.message);
   }
   Client& client = *connection.client;
-  if (const Status vacant = settings.detach ? check_not_kept_here(client, settings) : done();
-      !vacant.ok())
-    return report.fail(kExitUsage, "state_file", vacant.error().message);
   Taken taken = take(client, settings, signals, report, connection.began_ns);
   if (!taken.lock) {
     const int code = report.fail(taken.exit_code, taken.reason, taken.message);
     client.close();
     if (taken.from_terminal) die_of(code - kExitSignal);
     return code;
+  }
+  if (const Status alone = settings.detach ? check_only_hold_here(client, settings) : done();
+      !alone.ok()) {
+    static_cast<void>(client.unlock(*taken.lock));
+    return report.fail(kExitUsage, "state_file", alone.error().message);
   }
   if (settings.as_lease) return leave_lease(client, *taken.lock, settings, report);
   if (settings.detach) {
@@ -451,7 +466,8 @@ void add_lock_command(CommandSyntax& parent) {
   auto& own = line.runs_with(lock_command);
   add_lock_options(line, own);
   line.flag("--detach,-d", own.detach,
-            "leave it held until `driftlock unlock` or the end of --term, which may be up to 30d");
+            "leave it held until `driftlock unlock` or the end of --term, which must be given, and "
+            "may be up to 30d");
   line.flag("--as-lease", own.as_lease,
             "with --detach: leave a lease that nobody renews, as at a node that is too old for "
             "kept locks");

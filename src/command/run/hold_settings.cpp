@@ -62,6 +62,11 @@ Status check_lock_options(const HoldSettings& settings) {
   if (settings.detach && settings.resume_within_ns != 0)
     return Error{"--resume-within does not go with --detach, which leaves no program to resume"};
   if (settings.as_lease && !settings.detach) return Error{"--as-lease goes with --detach"};
+  if (settings.detach && settings.term_ns <= 0) {
+    return Error{
+        "nothing renews a detached lock: say with --term how long the work may take at most, as in "
+        "--term 1h"};
+  }
   ClientDescription description;
   description.text = settings.description;
   if (Status fits = check_description(description); !fits.ok()) return fits;

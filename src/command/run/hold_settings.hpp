@@ -34,7 +34,8 @@ struct HoldSettings : Settings {
   // The option --children. If it is unset, `run` waits for them and `lead` stops them.
   using Children = job::Children;
   std::optional<Children> children;
-  bool cut_off = false;  // the kernel drops the job's packets once the lease is over
+  bool cut_off = false;        // the kernel drops the job's packets once the lease is over
+  bool allows_setuid = false;  // even if this process could then not kill the job
 
   [[nodiscard]] Nanoseconds grace_ns() const {
     return asked_grace_ns < 0 ? kSecond : asked_grace_ns;

@@ -117,6 +117,10 @@ bool JobGroup::enter() const {
   return write_control(folder_.get(), "cgroup.procs", '0');
 }
 
+bool JobGroup::can_kill() const {
+  return faccessat(folder_.get(), "cgroup.kill", W_OK, 0) == 0;
+}
+
 void JobGroup::kill_members() const {
   write_control(folder_.get(), "cgroup.kill", '1');
 }

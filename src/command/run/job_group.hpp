@@ -18,7 +18,9 @@ class JobGroup {
   [[nodiscard]] int descriptor() const { return folder_.get(); }
   // Moves the calling process into the group. Safe between fork() and exec().
   [[nodiscard]] bool enter() const;
-  // Does nothing before Linux 5.14.
+  // False before Linux 5.14. Safe between fork() and exec().
+  [[nodiscard]] bool can_kill() const;
+  // Does nothing unless can_kill().
   void kill_members() const;
   // Freezes or thaws the members, which get no signal. False before Linux 5.2.
   [[nodiscard]] bool set_frozen(bool is_frozen) const;

@@ -77,12 +77,31 @@ Result<wire::Reply> ask_about(const DetachedLock& lock, HoldSettings settings, i
   return ask(*connection.client, handle.value());
 }
 
-// Another hold of that name may have been detached here since, and another service knows nothing of
-// this one.
+// Another service knows nothing of this hold.
 void forget_if_same(const DetachedLock& lock, bool was_released) {
   const Result<DetachedLock> here = load_detached(lock.namespace_id, lock.key, lock.server);
-  if (here.ok() && here->handle == lock.handle && (was_released || here->server == lock.server))
-    forget_detached(here.value());
+  const bool is_same = here.ok() && here->handle == lock.handle;
+  forget_detached(is_same && was_released ? here.value() : lock);
+}
+
+// A job whose hold has run out must not act on the hold of the next job. Returns the exit code if
+// the name may stand for such an earlier hold.
+std::optional<int> refuse_for_earlier_hold(const DetachedLock& lock, const KeptSettings& settings,
+                                           bool releases, const Report& report) {
+  const MeantHold meant =
+      settings.handle.empty() ? find_meant_hold(lock, releases) : MeantHold::kCurrent;
+  if (meant == MeantHold::kCurrent) return std::nullopt;
+  const std::string key = printable(lock.key);
+  if (meant == MeantHold::kLapsed) {
+    return report.fail(kExitRefused, "not_held",
+                       key +
+                           " is not kept any more for this job: its --term ran out, and another "
+                           "job has taken the lock since");
+  }
+  return report.fail(kExitRefused, "ambiguous",
+                     "nothing was changed: an earlier job never unlocked " + key +
+                         ", and this command may be that job's; name the hold by the --handle that "
+                         "`lock --detach` has printed");
 }
 
 int has_ended(const DetachedLock& lock, const Report& report) {
@@ -95,6 +114,7 @@ int has_ended(const DetachedLock& lock, const Report& report) {
 int unlock_command(const KeptSettings& settings, const Report& report) {
   const Result<DetachedLock> lock = named_lock(settings);
   if (!lock.ok()) return report.fail(kExitUsage, "state_file", lock.error().message);
+  if (const auto code = refuse_for_earlier_hold(lock.value(), settings, true, report)) return *code;
   if (lock->handle.empty()) return release_lease(lock.value(), settings, report);
   int code = kExitOk;
   const Result<wire::Reply> answer = ask_about(lock.value(), settings, code, release_kept);
@@ -115,6 +135,8 @@ int keep_command(const KeptSettings& settings, const Report& report) {
     return report.fail(kExitUsage, "usage", "--term is 30d at most");
   const Result<DetachedLock> lock = named_lock(settings);
   if (!lock.ok()) return report.fail(kExitUsage, "state_file", lock.error().message);
+  if (const auto code = refuse_for_earlier_hold(lock.value(), settings, false, report))
+    return *code;
   if (lock->handle.empty()) {
     return report.fail(kExitRefused, "bad_version",
                        printable(lock->key) + " was detached as a lease, which cannot be extended");
@@ -143,24 +165,31 @@ void add_kept_options(CommandSyntax& line, KeptSettings& own) {
 
 }  // namespace
 
-Status check_not_kept_here(Client& client, const HoldSettings& settings) {
+Status check_only_hold_here(Client& client, const HoldSettings& settings) {
+  if (!settings.shared && settings.permits_max == 0) return done();
   const Result<DetachedLock> before =
       load_detached(settings.namespace_id, settings.key, settings.server);
-  const Result<KeptHandle> handle = KeptHandle::parse(before.ok() ? before->handle : "");
-  if (!handle.ok() || before->server != settings.server) return done();
-  const Result<wire::Reply> answer = extend_kept(client, handle.value(), 1);  // changes nothing
-  if (!is_stored(answer)) return done();
-  const Nanoseconds left_ns = store_reply(answer).kept_until_ns - SystemClock().read().tai_ns;
-  return Error{"a lock on " + printable(settings.key) + " is detached already, until " +
-               format_until(left_ns) + ": " + unlock_line(settings.namespace_id, settings.key) +
-               " releases it"};
+  if (!before.ok() || before->server != settings.server) return done();
+  const Result<LockClaims> claims = client.who(settings.key);
+  if (claims.ok() && claims->holders == 1) return done();  // that is the new hold
+  Nanoseconds end_ns = before->session.lease_end_ns;
+  if (const Result<KeptHandle> handle = KeptHandle::parse(before->handle); handle.ok()) {
+    const Result<wire::Reply> answer = extend_kept(client, handle.value(), 1);  // changes nothing
+    end_ns = is_stored(answer) ? store_reply(answer).kept_until_ns : 0;
+  }
+  const Nanoseconds left_ns = end_ns - SystemClock().read().tai_ns;
+  if (left_ns <= 0) return done();
+  return Error{"a hold of " + printable(settings.key) + " is detached already, until " +
+               format_until(left_ns) +
+               ", and a name can stand for only one: give each job a directory of its own in "
+               "DRIFTLOCK_DETACHED"};
 }
 
 std::optional<int> leave_kept(Client& client, Lock& lock, const HoldSettings& settings,
                               const Report& report) {
   const std::string key = printable(settings.key);
   const Nanoseconds began_ns = client.local_ns();
-  Nanoseconds term_ns = settings.term_ns != 0 ? settings.term_ns : client.term_ns();
+  Nanoseconds term_ns = settings.term_ns;
   Nanoseconds delay_ns = settings.lock_delay_ns;
   Result<wire::Reply> kept = keep_lock(client, lock, saturating_add(term_ns, delay_ns));
   if (has_status(kept, wire::Status::kTooLong)) {

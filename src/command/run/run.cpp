@@ -343,6 +343,8 @@ void add_job_options(CommandSyntax& line, HoldSettings& own) {
   line.flag("--cut-off", own.cut_off,
             "the kernel drops the command's packets once the lease is over, even if driftlock is "
             "frozen; needs root");
+  line.flag("--allow-setuid", own.allows_setuid,
+            "let the command use sudo and the like even if driftlock cannot stop it then");
   // arrange() takes these words out before the options are read.
   line.option("command", own.command, "the command and its arguments");
   line.suggest({"--"});
@@ -363,6 +365,8 @@ Status check_job_options(const HoldSettings& settings) {
 int run_command(const HoldSettings& settings, const Report& report) {
   if (const Status checked = check_job_options(settings); !checked.ok())
     return report.fail(kExitUsage, "usage", checked.error().message);
+  if (const Status checked = check_no_enclosing_freezer(); !checked.ok())
+    return report.fail(kExitRunFailed, "enclosed", checked.error().message);
   Signals signals(true);
   for (bool persists = settings.wait_ns == kNever;; persists = true) {
     const Round round = run_once(settings, persists, signals, report);

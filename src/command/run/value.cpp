@@ -61,12 +61,10 @@ int store_value(Client& client, const ValueSettings& settings, std::uint64_t tok
     }
     if (wire::as<wire::StoreReply>(set.value()).obstacle == wire::Obstacle::kNone) return kExitOk;
   } while (client.local_ns() - since_ns < settings.timeout_ns && !signals.wait(250 * kMillisecond));
-  const std::string warning =
-      printable(settings.key) +
-      " has its value, but the node cannot store it yet: if the node fails now, the value is lost";
-  report.note(warning);
-  if (report.json()) report.result({{"key", settings.key}, {"warning", warning}}, "");
-  return kExitOk;
+  return report.fail(kExitUnreachable, "not_stored",
+                     printable(settings.key) +
+                         " has its value, but the node cannot store it yet: if the node fails now, "
+                         "the value is lost");
 }
 
 int value_command(const ValueSettings& settings, const Report& report) {

@@ -1,8 +1,11 @@
 #include "src/command/run/watchdog.hpp"
 
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 
 #include <algorithm>
@@ -35,6 +38,13 @@ void signal_at_close(const Descriptor& end, pid_t owner, int signal) {
   fcntl(end.get(), F_SETFL, O_ASYNC);
 }
 
+bool may_signal_any_user() {
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+  return syscall(SYS_capget, &header, sets.data()) == 0 &&
+         (sets[0].effective & CAP_TO_MASK(CAP_KILL)) != 0;
+}
+
 }  // namespace
 
 Nanoseconds local_now_ns() {
@@ -53,6 +63,7 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const HoldSettings& settings) {
       mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (page == MAP_FAILED) return errno_error("mmap");
   made->terms_ = settings.job_terms();
+  made->allows_setuid_ = settings.allows_setuid;
   made->shared_ = new (page) Shared();
   made->news_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!made->news_.is_open() || !open_pipe(made->keeper_alive_) || !open_pipe(made->both_alive_) ||
@@ -183,12 +194,16 @@ void Watchdog::start_guard() {
 }
 
 bool Watchdog::enter_job() const {
-  if (group_ && !group_->enter() && cut_off_) {
+  const bool has_entered = group_ && group_->enter();
+  if (!has_entered && cut_off_) {
     constexpr std::string_view kWhy =
         "driftlock: --cut-off is not available: the command cannot enter its control group\n";
     static_cast<void>(!write(STDERR_FILENO, kWhy.data(), kWhy.size()));
     return false;
   }
+  const bool is_within_reach = (has_entered && group_->can_kill()) || may_signal_any_user();
+  if (!is_within_reach && !allows_setuid_ && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+    return false;
   while (local_now_ns() >= shared_->front_kills_at_ns) {
     if (!terms_.resumes()) return false;
     usleep(kRepeatNs / kMicrosecond);  // the keeper kills this process if the lock is lost

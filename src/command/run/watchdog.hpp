@@ -61,7 +61,8 @@ class Watchdog {
   // The bytes that are still in the send queues of the job's TCP sockets. end_job() drops them.
   [[nodiscard]] std::uint64_t unsent_bytes() const;
 
-  // For the job, between fork() and exec(). False if it must not start.
+  // For the job, between fork() and exec(). False if it must not start. A job that could escape by
+  // becoming another user loses the means to do so.
   [[nodiscard]] bool enter_job() const;
 
   // For the front. Call start_guard() after the fork. Call check() then, if descriptor() is
@@ -84,6 +85,7 @@ class Watchdog {
 
   const pid_t front_ = getpid();
   job::Terms terms_;
+  bool allows_setuid_ = false;
   bool is_freeze_confirmed_ = false;
   std::optional<Nanoseconds> used_at_freeze_ns_;  // the job's processor time
   Shared* shared_ = nullptr;                      // a page that both processes map

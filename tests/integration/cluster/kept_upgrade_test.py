@@ -34,7 +34,7 @@ def case_one_node(service):
     service.ask(1, "unlock", "lease")
     service.site(1).driftlockd = sys.argv[1]
     service.restart()
-    assert service.ask(1, "lock", "kept", "--detach", "--wait", "90s")["token"] > before["token"]
+    assert service.ask(1, "lock", "kept", "--detach", "--term", "5s", "--wait", "90s")["token"] > before["token"]
 
 
 def case_cluster(service):

@@ -169,7 +169,7 @@ def detaches(bench):
     mine = bench.call_json("holders", "--mine")[0]["locks"]
     assert [(lock["key"], lock["mode"], lock["token"]) for lock in mine] == \
         [("d", "exclusive", taken["token"])], mine
-    bench.call("lock", "d", "--detach", code=2)
+    bench.call("lock", "d", "--detach", "--term", "60s", "--try", code=1)
     bench.call("lock", "d", "--try", code=1)
     bench.call("unlock", "d")
     bench.call("unlock", "d", code=2)

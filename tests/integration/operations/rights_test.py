@@ -42,7 +42,7 @@ def case_an_order_reaches_no_other_service(service):
         assert "was detached at 127.0.0.1" in command("--config", second, *words, **saved)[1]
     assert "at 127.0.0.2" in service.command(2, "unlock", "--handle", handle)[1]
     service.ask(1, "unlock", "order")
-    assert "unlock $'z\\x1b'" in service.command(1, "lock", "z\x1b", "--detach")[1]
+    assert "unlock $'z\\x1b'" in service.command(1, "lock", "z\x1b", "--detach", "--term", "5s")[1]
     assert command("--config", first, "--server", "localhost", "reload-keys")[0] == 0
     assert command("--admin", f"{service.folder}/n1.sock", "reload-keys", DRIFTLOCK_SERVER="127.0.0.2")[0] == 0
 

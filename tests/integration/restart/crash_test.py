@@ -54,7 +54,8 @@ def case_restart(site):
     with site.daemon() as daemon:
         daemon.wait_for("^driftlockd ready")
         site.forget_detached()
-        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--as-lease", "--wait", "60s")
+        code, said = site.run_client("--json", "lock", "crashed", "--detach", "--as-lease", "--wait", "60s",
+                                     "--term", "5s")
         assert code == 0 and token_of(said) > second_token, said
         assert daemon.stop() == 0, daemon.output
 

@@ -16,7 +16,7 @@ def case_a_full_table_has_room_for_other_namespaces(service):
         client = service.client(namespace=namespace)
         for number in range(count):
             keep(client, str(number))
-        assert "limits.kept_max" in service.command(1, "-n", namespace, "lock", "more", "--detach")[1]
+        assert "limits.kept_max" in service.command(1, "-n", namespace, "lock", "more", "--detach", "--term", "5s")[1]
     service.restart()
     until("all are loaded", lambda: service.ask(1, "status")["locks"] == 38)
 

@@ -174,7 +174,7 @@ def case_the_limit_is_named(service):
     service.start(limits__kept_max=2)
     client = service.client()
     handles = [keep(client, name) for name in "ab"]
-    code, said = service.command(1, "lock", "c", "--detach")
+    code, said = service.command(1, "lock", "c", "--detach", "--term", "5s")
     assert code == 1 and "limits.kept_max" in said and try_lock(service, "c") == 0, said
     service.restart(limits__kept_max=1)
     for handle in handles:
@@ -332,7 +332,7 @@ def case_the_command_waits_until_its_value_is_stored(service):
         return service.spawn(["env", "DRIFTLOCK_KEY=job", f"DRIFTLOCK_TOKEN={lock.token}",
                               *service.command_line(1, "--timeout", timeout, "value", "job", "--set", value)])
     hasty = set_value("first", "2s")
-    assert hasty.wait() == 0 and "cannot store it yet" in hasty.output, hasty.output
+    assert hasty.wait() == 3 and "cannot store it yet" in hasty.output, hasty.output
     patient = set_value("second", "60s")
     until("readers get it", lambda: client.query("job").value == "second")
     crash()

@@ -45,7 +45,7 @@ def case_disk_is_a_snapshot(service):
     service.stop()
     shutil.copy(service.folder / "n1/life", service.folder / "snapshot")
     service.start()
-    began = take(service, "job")
+    began = take(service, "job", "--term", "5s")
     service.kill()
     shutil.copy(service.folder / "snapshot", service.folder / "n1/life")
     service.start(before=reboot(service))

@@ -75,7 +75,8 @@ def case_new_service_once(service):
     (service.folder / "n1").mkdir()
     (service.folder / "n1/new").touch()
     service.start(node__new_service=False)
-    assert service.command(1, "lock", "data", "--try", "--detach")[0] == 0 and not (service.folder / "n1/new").exists()
+    assert service.command(1, "lock", "data", "--try", "--detach", "--term", "5s")[0] == 0
+    assert not (service.folder / "n1/new").exists()
 
 
 def case_tokens_rise_over_repeated_losses(service):
