@@ -1,5 +1,6 @@
-// `driftlock force-release`. It breaks mutual exclusion, so it refuses a name that fits several
-// held locks, and says whose lock it took. It takes many locks only with --yes.
+// `driftlock force-release`: `take-back`, and then the release of what stays kept. With --now it
+// does not wait for the holders, and so breaks mutual exclusion. It refuses a name that fits
+// several held locks, and says whose lock it took. It takes many locks only with --yes.
 #include <nlohmann/json.hpp>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "src/command/admin/holders.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
+#include "src/command/admin/take_back.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/words.hpp"
 
@@ -20,15 +22,25 @@ using nlohmann::json;
 struct ForceReleaseSettings : HoldersFilter {
   std::uint64_t token = 0;  // of the holder meant; 0: all
   bool is_confirmed = false;
+  bool is_immediate = false;
+  Nanoseconds grace_ns = kUsualGraceNs;
 };
 
+// An order with this token releases nothing. Its refusal says what the node knows of the lock.
+constexpr std::uint64_t kNobodysToken = INT64_MAX;
+
 AdminAnswer order_release(const Settings& settings, std::uint16_t namespace_id,
-                          const std::string& key, std::uint64_t token) {
+                          const std::string& key, std::uint64_t token, bool awaits_store = true) {
   return ask_admin(settings, {{"command", "force_release"},
                               {"scope", "cluster"},
                               {"namespace", namespace_id},
                               {"key", key},
-                              {"token", token}});
+                              {"token", token},
+                              {"awaits_store", awaits_store}});
+}
+
+int fail_unstored(const json& answer, const Report& report) {
+  return report.fail(kExitUnreachable, "not_stored", text(answer, "warning"));
 }
 
 // One entry for each hold. A node lists a lock with all its holders, also if the client only waits.
@@ -43,6 +55,7 @@ json holds_of(const std::string& client, const json& answer) {
                        {"key", lock["key"]},
                        {"token", holder["token"]},
                        {"held_by", name_claimant(holder)}});
+      if (is_only_kept(holder)) holds.back()["only_kept"] = true;
       if (lock.contains("namespace_name")) holds.back()["namespace_name"] = lock["namespace_name"];
     }
   }
@@ -66,27 +79,56 @@ std::string nothing_fits(const HoldersFilter& filter) {
   return words;
 }
 
-// Each order names a token, so a lock that has got another holder meanwhile is left alone.
-int release_holds(const Settings& settings, json result, const Report& report) {
+// Tells all holders first, so that they stop side by side. Marks the holds that have ended by that.
+int stop_holders(const ForceReleaseSettings& settings, json& result, const Report& report) {
+  std::vector<std::pair<json*, HeldLockName>> working;
+  for (json& hold : result["holds"]) {
+    if (hold.contains("only_kept") && !result.contains("incomplete")) continue;
+    HeldLockName lock{hold["namespace"], hold["key"]};
+    lock.tokens = {hold["token"].get<std::uint64_t>()};
+    const AdminAnswer begun = order_take_back(settings, lock, lock.tokens[0], settings.grace_ns);
+    if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
+      return begun.fail(report);
+    if (begun.ok()) result["done_at"] = member(begun.value(), "done_at");
+    working.emplace_back(&hold, std::move(lock));
+  }
+  for (const auto& [hold, lock] : working) {
+    const TakenBack taken = take_back(settings, lock, settings.grace_ns, report);
+    if (taken.exit_code != kExitOk) return taken.exit_code;
+    if (taken.kept.empty()) (*hold)["stopped"] = true;
+  }
+  return kExitOk;
+}
+
+// Each order names a token, so a lock that has got another holder meanwhile is left alone. The
+// releases are stored in batches, so only a second round of orders waits for the store.
+int release_holds(const ForceReleaseSettings& settings, json result, const Report& report) {
+  if (const int code = settings.is_immediate ? kExitOk : stop_holders(settings, result, report);
+      code != kExitOk)
+    return code;
   json released = json::array();
   for (const json& hold : result["holds"]) {
-    const AdminAnswer answer =
-        order_release(settings, hold["namespace"], hold["key"], hold["token"]);
-    if (answer.reason() == "not_held") continue;
-    if (!answer.ok()) {
-      if (!released.empty())
+    if (!hold.contains("stopped")) {
+      const AdminAnswer answer =
+          order_release(settings, hold["namespace"], hold["key"], hold["token"], false);
+      if (answer.reason() == "not_held") continue;
+      if (!answer.ok() && !released.empty())
         report.note("stopped after these holds were released:\n" + describe_holds(released));
-      return answer.fail(report);
+      if (!answer.ok()) return answer.fail(report);
+      if (answer.value().contains("done_at")) result["done_at"] = answer.value()["done_at"];
     }
     released.push_back(hold);
-    for (const char* field : {"warning", "done_at"}) {
-      if (answer.value().contains(field)) result[field] = answer.value()[field];
-    }
+  }
+  for (const json& hold : released) {
+    const AdminAnswer answer =
+        order_release(settings, hold["namespace"], hold["key"], kNobodysToken);
+    if (answer.reason() == "not_held") continue;
+    report.note("these holds were released:\n" + describe_holds(released));
+    return answer.ok() ? fail_unstored(answer.value(), report) : answer.fail(report);
   }
   std::string lines = describe_holds(released) + "released: " + std::to_string(released.size()) +
                       " of " + std::to_string(result["holds"].size());
   if (released.size() != result["holds"].size()) lines += "; the others had ended or were moving";
-  if (result.contains("warning")) lines += "\nwarning: " + text(result, "warning");
   result.update({{"released", released.size()}, {"holds", released}});
   report.result(result, with_unknown(result, lines, ""));
   return kExitOk;
@@ -117,9 +159,32 @@ int release_many(ForceReleaseSettings settings, const Report& report) {
   return kExitRefused;
 }
 
+// Each entry of `tokens` is one order, and 0 means all holders.
+int release_lock(const ForceReleaseSettings& settings, const HeldLockName& lock,
+                 const std::vector<std::uint64_t>& tokens, const Report& report) {
+  const bool has_waited = !settings.is_immediate && !lock.tokens.empty();
+  json result = json::object();
+  for (const std::uint64_t token : tokens) {
+    const AdminAnswer answer = order_release(settings, lock.namespace_id, lock.key, token);
+    if (has_waited && answer.reason() == "not_held") continue;
+    if (!answer.ok()) return answer.fail(report);
+    if (answer.value().contains("warning")) return fail_unstored(answer.value(), report);
+    result = answer.value();
+  }
+  if (has_waited) result["released"] = lock.tokens.size();
+  result.update({{"namespace", lock.namespace_id}, {"key", lock.key}, {"held_by", lock.holders}});
+  report.result(result, "released " + lock.name() +
+                            (lock.holders.empty() ? "" : ", which was held by " + lock.holders));
+  return kExitOk;
+}
+
 }  // namespace
 
 int force_release_command(const ForceReleaseSettings& settings, const Report& report) {
+  if (const Status grace = check_grace(settings.grace_ns); !grace.ok())
+    return report.fail(kExitUsage, "usage", grace.error().message);
+  if (settings.is_immediate && settings.grace_ns != kUsualGraceNs)
+    return report.fail(kExitUsage, "usage", "--now gives no --grace");
   if (!settings.prefix.empty() || !settings.of_client.empty())
     return release_many(settings, report);
   if (settings.key.empty()) {
@@ -128,21 +193,17 @@ int force_release_command(const ForceReleaseSettings& settings, const Report& re
   const FoundLock found = find_held_lock(settings, settings.token, report);
   if (!found.lock) return found.exit_code;
   const HeldLockName& lock = *found.lock;
-  const AdminAnswer answer = order_release(settings, lock.namespace_id, lock.key, settings.token);
-  if (!answer.ok()) return answer.fail(report);
-  json result = answer.value();
-  result.update({{"namespace", lock.namespace_id}, {"key", lock.key}, {"held_by", lock.holders}});
-  report.result(result,
-                "released " + lock.name() +
-                    (lock.holders.empty() ? "" : ", which was held by " + lock.holders) +
-                    (result.contains("warning") ? "\nwarning: " + text(result, "warning") : ""));
-  return kExitOk;
+  if (settings.is_immediate) return release_lock(settings, lock, {settings.token}, report);
+  if (lock.tokens.empty()) return release_lock(settings, lock, {kNobodysToken}, report);
+  TakenBack taken = take_back(settings, lock, settings.grace_ns, report);
+  if (taken.exit_code != kExitOk) return taken.exit_code;
+  if (taken.kept.empty()) taken.kept = {kNobodysToken};  // the end of a hold is stored too
+  return release_lock(settings, lock, taken.kept, report);
 }
 
 void add_force_release_command(CommandSyntax& parent) {
-  CommandSyntax& line = parent.command("force-release",
-                                       "take a lock from its holders at once, although they may "
-                                       "work on; `take-back` is the safe way");
+  CommandSyntax& line = parent.command(
+      "force-release", "like take-back, but also for kept locks, and for many locks at once");
   auto& own = line.runs_with(force_release_command);
   // An empty filter would widen the other one.
   const auto not_empty = [](const std::string& word) {
@@ -154,6 +215,9 @@ void add_force_release_command(CommandSyntax& parent) {
       .translated(not_empty, "");
   line.option("--client", own.of_client, "all holds of this client: its key's name or id")
       .translated(not_empty, "");
+  add_grace_option(line, own.grace_ns);
+  line.flag("--now", own.is_immediate,
+            "do not wait for the holders, although they may then work beside the next holder");
   line.flag("--yes", own.is_confirmed, "without it, --prefix and --client only list the holds");
   line.option("--token", own.token, "only from the holder with this token")
       .translated(check_token_word, "TOKEN");

@@ -1,11 +1,10 @@
-// `driftlock take-back`: ends a lock's holds in order (src/lock/take_backs.hpp), and waits for
-// that.
+#include "src/command/admin/take_back.hpp"
+
 #include <chrono>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "src/command/admin/held_lock.hpp"
 #include "src/command/admin/holders.hpp"
 #include "src/command/admin/phrases.hpp"
 #include "src/command/commands.hpp"
@@ -20,7 +19,7 @@ constexpr std::chrono::seconds kOutagePatience{10};  // for a node that restarts
 
 struct TakeBackSettings : SearchSettings {
   std::uint64_t token = 0;  // of the holder meant; 0: all
-  Nanoseconds grace_ns = 2 * kSecond;
+  Nanoseconds grace_ns = kUsualGraceNs;
 };
 
 // The holders that still have one of the lock's tokens.
@@ -37,72 +36,30 @@ std::vector<json> holders_left(const HeldLockName& lock, const json& answer) {
   return left;
 }
 
-AdminAnswer order_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
-                            std::uint64_t token) {
-  return ask_admin(settings, {{"command", "take_back"},
-                              {"scope", "cluster"},
-                              {"namespace", lock.namespace_id},
-                              {"key", lock.key},
-                              {"token", token},
-                              {"grace_ms", settings.grace_ns / kMillisecond}});
-}
-
-// A node forgets the order if the hold moves to another node or session, so it is then given again.
-int await_take_back(const TakeBackSettings& settings, const HeldLockName& lock,
-                    const Report& report) {
-  const json question{{"command", "holders"},
-                      {"scope", "cluster"},
-                      {"namespace", lock.namespace_id},
-                      {"key", lock.key}};
-  using Clock = std::chrono::steady_clock;
-  std::map<std::uint64_t, json> ordered_at;  // by token
-  auto answered_at = Clock::now();
-  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
-    const AdminAnswer answer = ask_admin(settings, question);
-    if (!answer.ok() && Clock::now() < answered_at + kOutagePatience) continue;
-    if (!answer.ok()) {
-      report.note(lock.name() + " may still be held: repeat the command when the node is back");
-      return answer.fail(report);
-    }
-    answered_at = Clock::now();
-    const std::vector<json> left = holders_left(lock, answer.value());
-    if (left.empty() && !answer.value().contains("incomplete")) return kExitOk;
-    for (const json& holder : left) {
-      const json place{holder["node"], holder["session_id"]};
-      if (ordered_at[holder["token"]] == place) continue;
-      const AdminAnswer begun = order_take_back(settings, lock, holder["token"]);
-      if (begun.ok()) ordered_at[holder["token"]] = place;
-      if (begun.reason() == "not_held" && holder.contains("kept_until_ns")) {
-        const char* const why = ordered_at[holder["token"]].is_null()
-                                    ? " is a kept lock, whose holder cannot be told"
-                                    : "'s holder has stopped, but it is a kept lock";
-        return report.fail(
-            kExitRefused, "kept",
-            lock.name() + why + ": wait for its end, or use `driftlock force-release`");
-      }
-      if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
-        return begun.fail(report);
-    }
-  }
-}
-
 int take_back_command(const TakeBackSettings& settings, const Report& report) {
   if (settings.key.empty()) return report.fail(kExitUsage, "usage", "give a lock's name");
-  if (settings.grace_ns > kGraceMaxNs)
-    return report.fail(kExitUsage, "usage", "--grace is at most one day");
+  if (const Status grace = check_grace(settings.grace_ns); !grace.ok())
+    return report.fail(kExitUsage, "usage", grace.error().message);
   const FoundLock found = find_held_lock(settings, settings.token, report);
   if (!found.lock) return found.exit_code;
   const HeldLockName& lock = *found.lock;
   if (lock.tokens.empty()) {
     // No hold has the token 0. The order only shows whether this is the service that was meant.
-    const AdminAnswer answer = order_take_back(settings, lock, 0);
+    const AdminAnswer answer = order_take_back(settings, lock, 0, settings.grace_ns);
     if (!answer.ok() && answer.reason() != "not_held") return answer.fail(report);
     return report.fail(kExitRefused, "not_held",
                        "no holder of " + lock.name() + " is known" +
                            (settings.token == 0 ? "" : " by that token"));
   }
   if (!report.json()) report.note("taking " + lock.name() + " back from " + lock.holders);
-  if (const int code = await_take_back(settings, lock, report); code != kExitOk) return code;
+  const TakenBack taken = take_back(settings, lock, settings.grace_ns, report);
+  if (taken.exit_code != kExitOk) return taken.exit_code;
+  if (!taken.kept.empty()) {
+    const char* const why = taken.has_stopped_any ? "'s holder has stopped, but it is a kept lock"
+                                                  : " is a kept lock, whose holder cannot be told";
+    return report.fail(kExitRefused, "kept",
+                       lock.name() + why + ": wait for its end, or use `driftlock force-release`");
+  }
   json tokens = json::array();
   for (const std::uint64_t token : lock.tokens) tokens.push_back(std::to_string(token));
   report.result({{"released", lock.tokens.size()},
@@ -116,14 +73,75 @@ int take_back_command(const TakeBackSettings& settings, const Report& report) {
 
 }  // namespace
 
+void add_grace_option(CommandSyntax& line, Nanoseconds& grace_ns) {
+  line.duration(
+      "--grace", grace_ns,
+      "the time for a holder to release by itself; at least its lease term, at most 1d [2s]");
+}
+
+Status check_grace(Nanoseconds grace_ns) {
+  return grace_ns > kGraceMaxNs ? Error{"--grace is at most one day"} : done();
+}
+
+// Such a hold has no lease, so the node states its end in both fields.
+bool is_only_kept(const json& holder) {
+  return holder.contains("kept_until_ns") &&
+         holder["kept_until_ns"] == member(holder, "lease_end_ns");
+}
+
+AdminAnswer order_take_back(const Settings& settings, const HeldLockName& lock, std::uint64_t token,
+                            Nanoseconds grace_ns) {
+  return ask_admin(settings, {{"command", "take_back"},
+                              {"scope", "cluster"},
+                              {"namespace", lock.namespace_id},
+                              {"key", lock.key},
+                              {"token", token},
+                              {"grace_ms", grace_ns / kMillisecond}});
+}
+
+// A node forgets the order if the hold moves to another node or session, so it is then given again.
+// While the answer is incomplete, a kept lock may have a holder that has not reclaimed it yet.
+TakenBack take_back(const Settings& settings, const HeldLockName& lock, Nanoseconds grace_ns,
+                    const Report& report) {
+  const json question{{"command", "holders"},
+                      {"scope", "cluster"},
+                      {"namespace", lock.namespace_id},
+                      {"key", lock.key}};
+  using Clock = std::chrono::steady_clock;
+  std::map<std::uint64_t, json> ordered_at;  // by token
+  TakenBack taken;
+  auto answered_at = Clock::now();
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+    const AdminAnswer answer = ask_admin(settings, question);
+    if (!answer.ok() && Clock::now() < answered_at + kOutagePatience) continue;
+    if (!answer.ok()) {
+      report.note(lock.name() + " may still be held: repeat the command when the node is back");
+      return {answer.fail(report)};
+    }
+    answered_at = Clock::now();
+    const std::vector<json> left = holders_left(lock, answer.value());
+    if (std::ranges::all_of(left, is_only_kept) && !answer.value().contains("incomplete")) {
+      for (const json& holder : left) taken.kept.push_back(holder["token"]);
+      return taken;
+    }
+    for (const json& holder : left) {
+      const json place{holder["node"], holder["session_id"]};
+      if (is_only_kept(holder) || ordered_at[holder["token"]] == place) continue;
+      const AdminAnswer begun = order_take_back(settings, lock, holder["token"], grace_ns);
+      if (begun.ok()) ordered_at[holder["token"]] = place;
+      taken.has_stopped_any = taken.has_stopped_any || begun.ok();
+      if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
+        return {begun.fail(report)};
+    }
+  }
+}
+
 void add_take_back_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command(
       "take-back", "tell a lock's holders to stop, and pass the lock on after they have");
   auto& own = line.runs_with(take_back_command);
   line.option("key", own.key, "the lock's name, or NAMESPACE:NAME as lists print it");
-  line.duration(
-      "--grace", own.grace_ns,
-      "the time for a holder to release by itself; at least its lease term, at most 1d [2s]");
+  add_grace_option(line, own.grace_ns);
   line.option("--token", own.token, "only from the holder with this token")
       .translated(
           [](const std::string& word) {

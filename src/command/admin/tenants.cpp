@@ -72,6 +72,12 @@ std::string describe_spread(const json& answer) {
   return lines + (answer.contains("warning") ? "\nwarning: " + shown(answer, "warning") : "");
 }
 
+// The change is in effect, but neither the node's disk nor etcd has it.
+int exit_code_of_change(const json& answer) {
+  return answer.contains("warning") && member(answer, "in_etcd") != true ? kExitUnreachable
+                                                                         : kExitOk;
+}
+
 int list_entries(const Settings& settings, const Report& report, const char* command,
                  std::string (*describe)(const json&)) {
   const AdminAnswer answer = ask_admin(settings, {{"command", command}});
@@ -110,7 +116,7 @@ int key_add_command(const KeySettings& settings, const Report& report) {
   }
   report.note("added " + describe_key(key) + describe_spread(key) +
               "\nthe output is its key file, which cannot be shown again");
-  return kExitOk;
+  return exit_code_of_change(key);
 }
 
 int change_key(const KeySettings& settings, const Report& report, const std::string& action) {
@@ -123,7 +129,7 @@ int change_key(const KeySettings& settings, const Report& report, const std::str
         "--client " +
         text(answer.value(), "id") + "` lists them");
   }
-  return kExitOk;
+  return exit_code_of_change(answer.value());
 }
 
 int key_set_command(const KeySettings& settings, const Report& report) {
@@ -151,7 +157,7 @@ int namespace_set_command(const NamespaceSettings& settings, const Report& repor
   if (!answer.ok()) return answer.fail(report);
   report.result(answer.value(),
                 describe_namespace(answer.value()) + describe_spread(answer.value()));
-  return kExitOk;
+  return exit_code_of_change(answer.value());
 }
 
 void add_right_options(CommandSyntax& line, KeySettings& own) {

@@ -22,13 +22,10 @@ class ForceReleaseTask final : public EngineTask {
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
     knows_holders_ =
         knows_holders_ || engine.ownership().may_grant(now, name_) == wire::Status::kOk;
-    const std::uint64_t changes = engine.kept().changes();
     released_ += engine.force_release(name_, token_, now);
-    was_kept_ = was_kept_ || engine.kept().changes() != changes;
     return true;
   }
   [[nodiscard]] std::uint32_t released() const { return released_; }
-  [[nodiscard]] bool was_kept() const { return was_kept_; }
   [[nodiscard]] bool knows_holders() const { return knows_holders_; }
 
  private:
@@ -36,7 +33,6 @@ class ForceReleaseTask final : public EngineTask {
   const std::uint64_t token_;
   std::uint32_t released_ = 0;
   bool knows_holders_ = false;
-  bool was_kept_ = false;
 };
 
 class ForcedEndTask final : public EngineTask {
@@ -70,16 +66,23 @@ class TakeBackTask final : public EngineTask {
   bool has_begun_ = false;
 };
 
-// False if the lock is still taken after a time in which a working store answers.
-bool await_forced_end(const NodeView& view, const LockKey& name) {
-  constexpr int kLooks = 100;
-  for (int look = 0; look < kLooks; ++look) {
+// Returns what is still missing when a healthy store would have answered; null if nothing is.
+const char* await_stored_release(const NodeView& view, const LockKey& name) {
+  const auto give_up_at =
+      std::chrono::steady_clock::now() + std::chrono::milliseconds(700);  // a peer waits 1 s
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(2))) {
     ForcedEndTask task(name);
     for (const auto& lcore : view.lcores) lcore->shard->ask(task);
-    if (!task.is_awaited()) return true;
-    std::this_thread::sleep_for(std::chrono::milliseconds(3));
+    std::future<bool> lacks = view.cluster.lacks_release(name.namespace_id, slot_of(name));
+    const bool is_stored =
+        lacks.wait_until(give_up_at) == std::future_status::ready && !lacks.get();
+    if (is_stored && !task.is_awaited()) return nullptr;
+    if (std::chrono::steady_clock::now() < give_up_at) continue;
+    return task.is_awaited()
+               ? "the release is not stored yet. The lock stays taken until it is, or until the "
+                 "holder's time to resume is over; if this node fails first, the holder may resume"
+               : "the release is not stored yet, so a kept lock returns if its node fails first";
   }
-  return false;
 }
 
 json pass_to_owner(const NodeView& view, json order, cluster::NodeId owner,
@@ -108,8 +111,9 @@ json take_back(const NodeView& view, const LockKey& name, const json& question) 
 json force_release(const NodeView& view, const LockKey& name, const json& question) {
   ForceReleaseTask task(name, question.value("token", std::uint64_t{0}));
   for (const auto& lcore : view.lcores) lcore->shard->ask(task);
-  const bool is_free = await_forced_end(view, name);
-  if (task.released() == 0 && is_free) {
+  const char* const unstored =
+      question.value("awaits_store", true) ? await_stored_release(view, name) : nullptr;
+  if (task.released() == 0 && unstored == nullptr) {
     const char* const none = question.value("token", std::uint64_t{0}) != 0
                                  ? "nobody holds it, or nobody by that token"
                                  : "nobody holds it";
@@ -121,16 +125,7 @@ json force_release(const NodeView& view, const LockKey& name, const json& questi
   }
   json answer{{"released", task.released()}};
   const std::string trouble = view.cluster.report().trouble;
-  if (!is_free) {
-    answer["warning"] =
-        "the release is not stored yet. The lock stays taken until it is, or until the holder's "
-        "time to resume is over; if this node fails first, the holder may resume" +
-        (trouble.empty() ? "" : ": " + trouble);
-  } else if (task.was_kept() && !trouble.empty()) {
-    answer["warning"] =
-        "the release is not stored yet, so the kept lock returns if its node fails first: " +
-        trouble;
-  }
+  if (unstored != nullptr) answer["warning"] = unstored + (trouble.empty() ? "" : ": " + trouble);
   return answer;
 }
 

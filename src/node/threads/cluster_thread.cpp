@@ -124,6 +124,22 @@ void ClusterThread::set_keys(std::vector<SecretKey> between_nodes) {
   post([this, keys = std::move(between_nodes)] { node().set_keys(keys); });
 }
 
+// The second command runs after a turn, which takes the lcores' changes.
+std::future<bool> ClusterThread::lacks_release(std::uint16_t namespace_id, std::uint16_t slot) {
+  const auto promise = std::make_shared<std::promise<bool>>();
+  const auto look = [this, promise, namespace_id, slot] {
+    const auto& unwritten = node().kept_writer().unwritten();
+    promise->set_value(std::any_of(unwritten.lower_bound({namespace_id, 0}),
+                                   unwritten.upper_bound({namespace_id, UINT64_MAX}),
+                                   [slot](const auto& each) {
+                                     return each.second.slot == slot && each.second.record.empty();
+                                   }));
+  };
+  std::future<bool> answer = promise->get_future();
+  post([this, look] { post(look); });
+  return answer;
+}
+
 std::future<cluster::CoordinatorAnswer> ClusterThread::ask_etcd(
     const cluster::CoordinatorRequest& /*request*/) {
   cluster::CoordinatorAnswer none;

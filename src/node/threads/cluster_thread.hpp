@@ -61,6 +61,9 @@ class ClusterThread {
   // For a request that is not the ClusterNode's. After stop() no answer comes.
   [[nodiscard]] virtual std::future<cluster::CoordinatorAnswer> ask_etcd(
       const cluster::CoordinatorRequest& request);
+  // Whether the store may still have a kept lock of that slot and namespace that the lcores had
+  // released before this call. After stop() no answer comes.
+  [[nodiscard]] std::future<bool> lacks_release(std::uint16_t namespace_id, std::uint16_t slot);
   void share_waits(const cluster::WaitList& own);
   [[nodiscard]] cluster::WaitList waits() const;  // that the nodes have shared
   // See cluster::OwnQuiet.

@@ -183,7 +183,7 @@ def case_one_node_remembers(service):
     lasting, forced = client.lock("lasting", wait=30), client.lock(odd)
     until("it is long", lambda: history(service, 1, "lasting")["holds"] and (folder / "long.jsonl").exists()
           and "lasting" in (folder / "long.jsonl").read_text())
-    service.ask(1, "force-release", odd)
+    service.ask(1, "force-release", "--now", odd)
     for i in itertools.count():
         client.lock(f"busy{i}").release()
         if (folder / "short.1.jsonl").exists() and "busy0\"" not in (folder / "short.1.jsonl").read_text():
@@ -247,7 +247,7 @@ def case_endings_and_times(service):
         holder = service.spawn(service.command_line(1, "--description", "nightly", "lock", name, "--term", term))
         holder.wait_for("token")
         holder.send_signal(signal.SIGSTOP)
-    service.ask(1, "force-release", name)
+    service.ask(1, "force-release", "--now", name)
     assert [each["state"] for each in history(service, 1, name)["holds"]] == ["released", "expired", "forced"]
     for state in "held", "expired", "forced":
         node.wait_for(f"event=(granted|hold_ended) .*state={state} .*name=backup .*nightly.* address=127")

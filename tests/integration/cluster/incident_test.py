@@ -53,7 +53,7 @@ def case_any_node_answers(service):
     for wait in "0", "10ms":
         assert "incident_test" in said(service, 1, "run", far, "--wait", wait, "--", "true")
 
-    service.ask(1, "force-release", far)
+    service.ask(1, "force-release", "--now", far)
     service.nodes[3].wait_for(r"event=order .*uid 0 .* at node 1")
     until("the holder is told", lambda: not held[far].still_held())
 

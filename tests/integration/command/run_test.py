@@ -318,7 +318,7 @@ def leads_again(bench):
     script = f"test -e {state} && exit 3; touch {state}; echo leads; exec sleep 300"
     with bench.client("lead", "boss", "--term", "1s", "--", "sh", "-c", script) as leader:
         leader.wait_for("leads")
-        bench.call("force-release", "boss")
+        bench.call("force-release", "--now", "boss")
         assert leader._process.wait(timeout=PATIENCE_S) == 3, leader.output  # pylint: disable=protected-access
 
 

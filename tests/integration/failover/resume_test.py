@@ -207,7 +207,8 @@ def case_forced_release_waits_for_etcd(service):
     with cut_off():
         job.expect_frozen()
         service.etcd.send_signal(signal.SIGSTOP)
-        assert "stays taken" in service.ask(1, "force-release", "job")["warning"]
+        code, said = service.command(1, "force-release", "--now", "job")
+        assert code == 3 and "stays taken" in said, said
         assert not service.grants()
         service.etcd.send_signal(signal.SIGCONT)
         service.client().lock("job", wait=60).release()

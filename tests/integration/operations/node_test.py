@@ -223,7 +223,7 @@ def case_manage(site):
             assert code == 0 and re.search(r"^CLIENT .*\ntest ", said, re.M), said
             code, said = site.run_client("force-release", "stuck", "--token", "1")
             assert code != 0 and "nobody by that token" in said, said
-            code, said = site.run_client("force-release", "stuck")
+            code, said = site.run_client("force-release", "--now", "stuck")
             assert code == 0 and "released" in said, said
             assert holder.wait() == 4, holder.output
             code, said = site.run_client("run", "stuck", "--try", "--", "true")

@@ -80,7 +80,7 @@ def check_search_and_history(browser, site):
             for table in "#holders", "#history":
                 until(f"{table} has {found} for {word}", lambda table=table, found=found: (
                     markup in (text := text_of(browser, table)), "0:plain" in text) == found)
-        site.call("force-release", markup)
+        site.call("force-release", "--now", markup)
         type_into(browser, "word", "")
         until("the end is shown", lambda: re.search(token + r".*\tforced", text_of(browser, "#history")))
         assert browser.script("return document.querySelectorAll('main img, main b').length") == 0

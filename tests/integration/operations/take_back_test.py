@@ -1,7 +1,9 @@
-"""`driftlock take-back`: the next holder starts only after the former one has stopped.
+"""`driftlock take-back` and `force-release`: the next holder starts only after the former one has stopped.
 
 usage: take_back_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
+import signal
+
 from harness import until
 from service import run_cases
 
@@ -55,6 +57,62 @@ def case_command_lock_lets_go(service):
     holder.wait_for("locked job")
     service.ask(1, "take-back", "job", "--grace", "1h")
     assert holder.wait() == 4 and "an operator has taken job back" in holder.output, holder.output
+
+
+def case_force_release_stops_the_job_of_a_kept_lock(service):
+    service.start()
+    for words in ["job"], ["--prefix", "jo", "--yes"]:
+        log = service.write("log", "")
+        slow = f"trap 'sleep 0.5; echo first ends >>{log}; exit' TERM; echo runs; while :; do sleep 0.05; done"
+        first = service.spawn(service.command_line(1, "run", "job", "--hold-min", "1h", "--", "sh", "-c", slow))
+        first.wait_for("runs")
+        second = service.spawn(service.command_line(1, "run", "job", "--", "sh", "-c", f"echo second begins >>{log}"))
+        until("the second waits", lambda: service.ask(1, "holders", "job")["locks"][0]["waiters"])
+        assert service.ask(1, "force-release", *words)["released"] == 1
+        assert (first.wait(), second.wait()) == (123, 0)
+        assert (service.folder / "log").read_text() == "first ends\nsecond begins\n"
+
+
+def silent_holder(service, term):
+    """Returns the end of its lease."""
+    holder = service.spawn(service.command_line(1, "lock", "job", "--term", term, "--hold-min", "1h"))
+    holder.wait_for("locked job")
+    holder.send_signal(signal.SIGSTOP)
+    return service.ask(1, "holders", "job")["locks"][0]["holders"][0]["lease_end_ns"]
+
+
+def case_force_release_waits_for_the_lease_of_a_silent_holder(service):
+    service.start()
+    for crashes in False, True:
+        end_ns = silent_holder(service, "3s")
+        if crashes:
+            service.kill()
+            service.start()
+        service.ask(1, "force-release", "job")
+        assert service.ask(1, "clock")["earliest_ns"] > end_ns
+        service.ask(1, "run", "job", "--wait", "30s", "--", "true")
+
+
+def case_force_release_now_does_not_wait(service):
+    service.start(lease__term_max_ms=3_600_000)
+    silent_holder(service, "1h")
+    assert service.command(1, "force-release", "--now", "--grace", "5s", "job")[0] == 2
+    assert service.ask(1, "force-release", "--now", "job")["released"] == 1
+    assert service.grants()
+
+
+def case_an_order_that_is_not_stored_fails(service):
+    service.start()
+    for name in "a", "b":
+        service.ask(1, "lock", name, "--detach", "--term", "1h")
+    for name in "kept", "settings":
+        for path in service.folder.glob(f"n1/{name}*"):
+            path.unlink()
+        (service.folder / f"n1/{name}.new").mkdir()
+    for words in (["force-release", "a"], ["force-release", "--prefix", "b", "--yes"], ["key", "add", "team"],
+                  ["key", "revoke", "team"], ["namespace", "set", "7", "name=team"]):
+        code, said = service.command(1, *words)
+        assert code == 3 and ("not stored" in said or "disk lacks" in said), (words, said)
 
 
 def case_nothing_to_take(service):

@@ -101,7 +101,8 @@ def case_names_are_printed_and_can_be_pasted(service):
     assert "billing:invoices" in service.command(1, "history", "billing:invoices")[1]
     assert '"namespace_name":"billing"' in fetch(service.site(1), "http://127.0.0.1:9478/api/search?namespace=billing")
     assert service.command(1, "-n", "billing", "run", "invoices", "--try", "--", "true")[0] == 124
-    assert service.command(1, "force-release", "billing:invoices")[1].startswith("released billing:invoices, which")
+    said = service.command(1, "force-release", "--now", "billing:invoices")[1]
+    assert said.startswith("released billing:invoices, which"), said
     until("its holder is told", lambda: not held[0].still_held())
     assert held[1].still_held()
 

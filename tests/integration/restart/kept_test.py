@@ -351,7 +351,8 @@ def case_etcd_is_away_and_then_emptied(service):
     assert code == 3 and "etcd" in said, said
     with client.lock("late", wait=30) as lock:
         lock.set_value("a leader goes on")
-    assert "not stored" in service.ask(1, "force-release", names.pop())["warning"]
+    code, said = service.command(1, "force-release", names.pop())
+    assert code == 3 and "not stored" in said, said
     service.etcd.send_signal(signal.SIGCONT)
     service.settled()
     service.etcdctl("del", "--prefix", "/driftlock/")
