@@ -43,6 +43,12 @@ std::uint32_t u32(T number) {
 constexpr std::size_t kClientsToCome = 4096;
 
 Nanoseconds longest_unknown_lease(const Options::Lease& lease) {
+  const std::int64_t longest_ms = lease.term_max_ms + wire::kLockDelayMsMax;
+  return (lease.unknown_past_ms != 0 ? lease.unknown_past_ms : longest_ms) * kMillisecond;
+}
+
+// Nothing suggests a loss of state after an ordinary reboot.
+Nanoseconds longest_lease_before_boot(const Options::Lease& lease) {
   return (lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms) *
          kMillisecond;
 }
@@ -63,6 +69,7 @@ Nanoseconds unix_now_ns() {
 // width.
 PastOptions Node::past_options(const Options& options) {
   return {.wait_ns = longest_unknown_lease(options.lease) + widest_bound(options).count(),
+          .boot_wait_ns = longest_lease_before_boot(options.lease) + widest_bound(options).count(),
           .new_service = options.node.new_service,
           .in_cluster = node_id_of(options) != 0,
           .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past",
@@ -101,9 +108,10 @@ Status Node::open_parts() {
     return Error{"port: " + port.error().message};
   if (const Status apart = former_peers_.check(); !apart.ok()) return apart;
   const std::string runtime = std::filesystem::path(options_.admin.socket).parent_path().string();
-  Result<std::unique_ptr<Life>> life =
-      Life::begin(options_.node.state_directory, u32(lcores_.size()), memory_directory(runtime),
-                  past_options(options_));
+  PastOptions past = past_options(options_);
+  past.needs_records = !past.in_cluster;
+  Result<std::unique_ptr<Life>> life = Life::begin(
+      options_.node.state_directory, u32(lcores_.size()), memory_directory(runtime), past);
   if (!life.ok()) return life.error();
   life_ = std::move(life).value();
   settings_.store_again();

@@ -74,7 +74,8 @@ def check_rolling_restart(stack: contextlib.ExitStack, api: ApiServer, router: N
 
     def start(number: int) -> None:
         pods[number] = stack.enter_context(Pod(api, router, folder, f"driftlock-{number}", nodes["template"]["spec"]))
-        processes[number] = pods[number].start("--set", "clock.trust_unsynchronized=true")
+        processes[number] = pods[number].start("--set", "clock.trust_unsynchronized=true",
+                                               "--set", "lease.unknown_past_ms=5000")
 
     def become_available(*numbers: int) -> None:
         for number in numbers:

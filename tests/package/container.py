@@ -30,6 +30,7 @@ def check_pod(root: Root, image: pathlib.Path, config: dict, pod: dict) -> None:
     inside = [*network, "chroot", f"--userspec={config['User']}", image]
     probes = [value["httpGet"] for name, value in pod["containers"][0].items() if name.endswith("Probe")]
     assert len(probes) == 3
+    (image / "var/lib/driftlock/new").touch()
     for _ in ("first start", "restart"):
         with Process([*inside, *config["Entrypoint"], "--set", "clock.trust_unsynchronized=true"]) as node:
             node.wait_for("driftlockd ready")

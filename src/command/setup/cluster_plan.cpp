@@ -159,7 +159,11 @@ std::string ptp4l_file(const std::string& ptp, const Options::Clock& clock) {
 // A further node has no client's files, but may have files for its state directory.
 std::string install_script(const ClusterWish& wish, const PlannedNode& node, bool is_added) {
   constexpr const char* kClientFiles =
-      "put -m 640 -g driftlock-lock client.key\nput -m 644 client.toml\n";
+      "put -m 640 -g driftlock-lock client.key\nput -m 644 client.toml\n"
+      "# Nobody has locked with the keys of a new cluster.\n"
+      "install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock\n"
+      "[ -e /var/lib/driftlock/life ] || install -m 600 -o driftlock /dev/null "
+      "/var/lib/driftlock/new\n";
   constexpr const char* kStateFiles =
       "install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock\n"
       "install --backup=numbered -m 600 -o driftlock -g driftlock -t /var/lib/driftlock state/*\n";

@@ -113,8 +113,8 @@ std::vector<OptionRow> table_rows() {
        "Term of a lease if the client does not ask for one."},
       {"lease.unknown_past_ms", DRIFTLOCK_NUMBER(lease.unknown_past_ms, 0, 0, 3'660'000),
        "How long nothing is granted after the state directory was lost or restored; 0: "
-       "`lease.term_default_ms`. Set it to the longest term, plus lock delay, that your clients "
-       "ask for."},
+       "`lease.term_max_ms` plus the longest lock delay, 60 s. A lower value limits no lease: a "
+       "client with a longer term plus lock delay may then share its lock after such a loss."},
       {"lease.term_min_ms", DRIFTLOCK_NUMBER(lease.term_min_ms, 50, 10, 3'600'000),
        "Shortest term granted."},
       {"lease.term_max_ms", DRIFTLOCK_NUMBER(lease.term_max_ms, 60'000, 50, 3'600'000),

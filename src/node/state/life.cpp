@@ -83,6 +83,10 @@ Nanoseconds changed_at(const std::string& path) {
                                          : 0;
 }
 
+bool has_records(const std::string& directory) {
+  return changed_at(directory + "/kept") != 0 || changed_at(directory + "/settings") != 0;
+}
+
 // "slot:end,slot:end", for locks that somebody has for longer than usual.
 std::string write_slot_ends(const LeaseHorizon& horizon) {
   std::string text;
@@ -133,6 +137,8 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
     if (!status.ok()) return Error{option + status.error().message};
   }
   life->past_ = past;
+  if (const Status whole = life->check_records(); !whole.ok())
+    return Error{option + whole.error().message};
   life->judge_past();
   if (past.in_cluster) life->horizon_before_.raise_all(life->horizon_before_.last());
   if (life->last_epoch_ + lcores >= cluster::kEpochEnd)
@@ -159,9 +165,24 @@ Result<std::unique_ptr<Life>> Life::begin(const std::string& directory, std::uin
   return life;
 }
 
+bool Life::is_declared_new() const {
+  return past_.new_service || access((directory_ + kNewService).c_str(), F_OK) == 0;
+}
+
+// No wait brings kept locks or revocations back.
+Status Life::check_records() const {
+  if (!past_.needs_records || last_epoch_ != 0 || is_declared_new()) return done();
+  const std::optional<PastTrace> trace = read_trace(past_.trace_file, boot());
+  if (!trace || !trace->has_records) return done();
+  return Error{directory_ +
+               " is empty, but this node has stored kept locks or keys there. Mount its volume, or "
+               "restore a backup. To go on with those locks free and revoked keys valid, create "
+               "the file " +
+               directory_ + kNewService};
+}
+
 void Life::judge_past() {
-  const bool is_new = past_.new_service || access((directory_ + kNewService).c_str(), F_OK) == 0;
-  if (last_epoch_ == 0 && !is_new) why_unknown_ = "the state directory is empty";
+  if (last_epoch_ == 0 && !is_declared_new()) why_unknown_ = "the state directory is empty";
   const std::optional<PastTrace> trace = read_trace(past_.trace_file, boot());
   const bool outdated =
       trace && std::tie(trace->epoch, trace->serial) > std::tie(last_epoch_, serial_);
@@ -183,7 +204,7 @@ void Life::judge_past() {
   allow_for_lost_tokens(trace.has_value());
   // The disk may be a snapshot, whose later leases were all granted before this boot.
   if (unconfirmed_ && !written_before_.this_boot)
-    wait_for_unknown_leases(past_.wait_ns - boottime_ns());
+    wait_for_unknown_leases(past_.boot_wait_ns - boottime_ns());
   if (!waits_for_unknown_past()) return;
   wait_for_unknown_leases(
       std::max(past_.wait_ns, outdated ? saturating_add(trace->leases_up_ns, -boottime_ns()) : 0));
@@ -281,7 +302,7 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
   write_trace(past_.trace_file,
               {std::max(last_epoch_, seen), serial_,
                runs ? saturating_add(horizon.last(), written.up_ns - written.tai_ns) : 0, boot(),
-               tokens_end()});
+               tokens_end(), has_records(directory_)});
   if (ended && !standby_.empty()) remove_file(memory_stem());
   recorded_epoch_ = seen;
   is_recorded_outdated_ = is_outdated;

@@ -128,6 +128,8 @@ class Life {
   [[nodiscard]] Status write(const LeaseHorizon& horizon, const Written& written, bool ended,
                              Duration unrecorded = {});
   [[nodiscard]] Status read();
+  [[nodiscard]] bool is_declared_new() const;
+  [[nodiscard]] Status check_records() const;
   void judge_past();
   void allow_for_lost_tokens(bool has_trace);
   void wait_for_unknown_leases(Nanoseconds wait_ns) {

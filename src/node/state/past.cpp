@@ -21,7 +21,7 @@ void write_trace(const std::string& path, const PastTrace& trace) {
   constexpr std::size_t kBytes = 128;
   std::string text = std::to_string(trace.epoch) + " " + std::to_string(trace.serial) + " " +
                      std::to_string(trace.leases_up_ns) + " " + trace.boot + " " +
-                     std::to_string(trace.tokens_end);
+                     std::to_string(trace.tokens_end) + (trace.has_records ? " 1" : " 0");
   text.resize(kBytes, ' ');
   const int file =
       open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
@@ -36,7 +36,7 @@ std::optional<PastTrace> read_trace(const std::string& path, const std::string& 
     return std::nullopt;
   PastTrace trace;
   std::ifstream(path) >> trace.epoch >> trace.serial >> trace.leases_up_ns >> trace.boot >>
-      trace.tokens_end;
+      trace.tokens_end >> trace.has_records;
   if (trace.tokens_end == 0) trace.tokens_end = tokens_end_of(trace.epoch);  // an earlier release
   return !boot.empty() && trace.boot == boot ? std::optional(trace) : std::nullopt;
 }

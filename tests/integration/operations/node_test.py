@@ -343,6 +343,7 @@ def case_end(site):
         assert listening == "", listening
         # Leases of this life would hold up the next one's clients.
         shutil.rmtree(site.folder / "state")
+        (site.folder / "admin.sock.past").unlink()
 
 
 if __name__ == "__main__":

@@ -175,7 +175,7 @@ class InstalledOperator:
     def _init_over_single_node(self, *options):
         [machine], folder = self.running, self.service.folder / f"files{next(self._serial)}"
         machine.run("driftlock", "cluster", "init", machine.address, "--keys", "/etc/driftlock/keys.toml", "-o", folder,
-                    "--set", "clock.trust_unsynchronized=true", *options)
+                    "--set", "clock.trust_unsynchronized=true", "--set", "lease.unknown_past_ms=5000", *options)
         machine.run(folder / "node1/install", "--no-start")
         if not options:
             machine.start_etcd()

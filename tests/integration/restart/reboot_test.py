@@ -53,6 +53,13 @@ def case_disk_is_a_snapshot(service):
     assert time.monotonic() > began + 5, "the lock was granted within the earlier lease"
 
 
+def case_an_ordinary_reboot_does_not_wait_for_the_longest_lease(service):
+    service.start(lease__unknown_past_ms=0, lease__term_default_ms=1000, lease__term_max_ms=3_600_000)
+    service.stop()
+    service.start(before=reboot(service))
+    service.ask(1, "run", "job", "--wait", "60s", "--", "true")
+
+
 def outlast_a_wide_bound(service, after_crash):
     """The first lease ends almost 4 s later than its term suggests. The next incarnation has a narrow bound."""
     service.start(lease__term_default_ms=1000, clock__lost_half_width_ns=4 * 10**9, clock__assumed_error_ns=39 * 10**8)

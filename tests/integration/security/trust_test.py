@@ -41,6 +41,34 @@ def case_lost_state(service):
     assert "was emptied" in crash_and_lock(service, lambda: shutil.rmtree(service.folder / "n1"), term=8)
 
 
+def case_lost_state_waits_for_the_longest_lease(service):
+    def lose_all():
+        shutil.rmtree(service.folder / "n1")
+        (service.folder / "n1.sock.past").unlink()
+    service.start(lease__unknown_past_ms=0, lease__term_default_ms=1000, lease__term_max_ms=9000)
+    service.kill()
+    lose_all()
+    node = service.start(node__new_service=False)
+    assert 69_000 < int(node.wait_for(r"state directory is empty.*at_least_ms=(\d+)")[1]) < 72_000
+    (problem,) = (each for each in service.ask(1, "status")["problems"] if each["cause"] == "earlier_leases")
+    assert "is empty" in problem["text"] and " s at most" in problem["text"], problem
+    assert service.command(1, "run", "data", "--try", "--", "true")[0] == 124
+
+
+def case_a_node_that_has_lost_records_does_not_start(service):
+    service.start()
+    service.ask(1, "lock", "data", "--detach", "--term", "1h")
+    service.stop()
+    shutil.rmtree(service.folder / "n1")
+    service.configure(1, node__new_service=False)
+    for _ in range(2):
+        with service.site(1).daemon() as node:
+            assert node.wait() == 1 and "has stored kept locks or keys" in node.output, node.output
+    (service.folder / "n1/new").touch()
+    assert "was emptied" in service.start().output
+    service.ask(1, "run", "data", "--wait", "60s", "--", "true")
+
+
 def case_old_copy(service):
     def restore():
         run(["cp", "-a", f"{service.folder}/copy/.", service.folder / "n1"])

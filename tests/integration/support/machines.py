@@ -111,7 +111,7 @@ def found(service: Service, count: int = 3, *settings: str,
     machines = [Machine(service, number + 1) for number in range(count)]
     before(machines)
     run([COMMAND, "cluster", "init", *(each.address for each in machines), "-o", service.folder / "made", *TRUSTING,
-         *settings])
+         "--set", "lease.unknown_past_ms=5000", *settings])
     for each in machines:
         each.install(service.folder / f"made/node{each.number}")
     settle(machines)

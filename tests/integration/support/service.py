@@ -85,6 +85,7 @@ class Service(contextlib.ExitStack):
             "port.address": f"127.0.0.{number}", "auth.keys_file": f"{self.folder}/keys",
             "metrics.address": f"127.0.0.{number}:9478",
             "clock.trust_unsynchronized": True, "clock.assumed_error_ns": 1_000_000,
+            "lease.unknown_past_ms": 5000,  # or each loss of state would take two minutes
             "limits.locks_max": 10_000, "limits.claims_max": 10_000, "limits.sessions_max": 1000,
             "cluster.coordinator": "etcd" if self.etcd else "standalone", "cluster.node_id": number,
             "cluster.key_file": f"{self.folder}/cluster", "cluster.etcd_endpoints": self.etcd_url,
