@@ -39,6 +39,7 @@ endif
 subdir('clock')
 subdir('net')
 subdir('tls')
+subdir('http')
 hw_dep = declare_dependency(link_with: hw_net_lib, dependencies: [datapath_dep, hw_clock_dep])
 if with_dpdk
   subdir('dpdk')

@@ -23,6 +23,7 @@ struct KeyValue {
   std::string key;
   std::string value;
   std::int64_t mod_revision = 0;
+  bool must_be_rewritten = false;  // it is stored without encryption, or under a former key
 };
 
 // If every key of `expected` still has that mod_revision, the puts and deletes are done and `then`

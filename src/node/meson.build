@@ -22,7 +22,7 @@ node_lib = static_library('driftlock_node',
   'start_check.cpp',
   link_with: [node_lcore_lib, node_threads_lib, node_state_lib, node_admin_lib, node_web_lib, node_log_lib,
               node_history_lib, node_settings_lib],
-  dependencies: [node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep, bpf_dep, systemd_dep, gnutls_dep],
+  dependencies: [node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep, bpf_dep, systemd_dep, gnutls_dep, microhttpd_dep],
   cpp_args: version_arg,
   override_options: wiring)
 node_dep = declare_dependency(link_with: node_lib, dependencies: [node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep])

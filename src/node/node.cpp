@@ -2,6 +2,7 @@
 
 #include <curl/curl.h>
 #include <gnutls/gnutls.h>
+#include <microhttpd.h>
 #include <sodium.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include <array>
 #include <ctime>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "bpf/port_steering.hpp"
 #include "hw/client/key_file.hpp"
@@ -87,9 +89,10 @@ Node::Node(const Options& options, Edited edited)
 
 Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited) {
   if (sodium_init() < 0) return Error{"libsodium does not start"};  // chooses its fastest code
-  // These calls link the two libraries, which the rest of the code finds by LazyLibrary.
-  if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK || gnutls_global_init() != 0)
-    return Error{"libcurl or GnuTLS does not start"};
+  // These calls link the three libraries, which the rest of the code finds by LazyLibrary.
+  if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK || gnutls_global_init() != 0 ||
+      MHD_is_feature_supported(MHD_FEATURE_POLL) != MHD_YES)
+    return Error{"libcurl, GnuTLS or libmicrohttpd does not start"};
   std::unique_ptr<Node> node(new Node(options, std::move(edited)));
   const Status opened = node->open_parts();
   if (!opened.ok()) return opened.error();
@@ -321,17 +324,15 @@ Status Node::open_probe() {
 
 Status Node::open_doors() {
   drop_unused_capabilities(options_);
-  if (!options_.metrics.address.empty()) {
-    Result<std::unique_ptr<WebServer>> web = WebServer::serve(options_.metrics.address, view());
-    if (!web.ok()) return web.error();
-    web_ = std::move(web).value();
-  }
+  Result<std::unique_ptr<WebServer>> web = WebServer::serve(options_.metrics.address, view());
+  if (!web.ok()) return web.error();
+  web_ = std::move(web).value();
   for (const AdminRole role : {AdminRole::kOperator, AdminRole::kWatcher}) {
     if ((role == AdminRole::kOperator ? options_.admin.socket : options_.admin.watch_socket)
             .empty())
       continue;
     Result<std::unique_ptr<Admin>> admin =
-        Admin::open(options_.admin, role, view(), web_ ? web_->metrics_url() : "");
+        Admin::open(options_.admin, role, view(), web_->metrics_url());
     if (admin.ok()) {
       admins_.push_back(std::move(admin).value());
     } else if (role == AdminRole::kWatcher) {
@@ -343,7 +344,7 @@ Status Node::open_doors() {
   }
   if (!options_.admin.address.empty()) {
     Result<std::unique_ptr<Admin>> admin =
-        Admin::open_remote(options_.admin.address, view(), web_ ? web_->metrics_url() : "");
+        Admin::open_remote(options_.admin.address, view(), web_->metrics_url());
     if (!admin.ok()) return admin.error();
     admins_.push_back(std::move(admin).value());
   }
@@ -355,30 +356,32 @@ Status Node::open_doors() {
 }
 
 NodeView Node::view() {
-  return {.options = options_,
-          .name = name_,
-          .epoch = life_->epoch(),
-          .started_unix_ns = started_unix_ns_,
-          .lcores = lcores_,
-          .clock = *clock_,
-          .predictor = *predictor_,
-          .audit = *audit_,
-          .port = *port_,
-          .history = *history_,
-          .names = names_,
-          .refused = refused_,
-          .agreement = agreement_,
-          .settings = settings_,
-          .spread = spread_,
-          .cluster_keyring = cluster_keyring_,
-          .reload_keys = [this] { return reload_keys(); },
-          .edited_options = [this] { return edited_options(); },
-          .disk_trouble = [this] { return horizon_->trouble(); },
-          .tokens_end = [this] { return life_->tokens_end(); },
-          .why_past_unknown = life_->why_past_unknown(),
-          .rehearsal = rehearsal_,
-          .gossip = gossip_.get(),
-          .cluster = *cluster_};
+  return {
+      .options = options_,
+      .name = name_,
+      .epoch = life_->epoch(),
+      .started_unix_ns = started_unix_ns_,
+      .lcores = lcores_,
+      .clock = *clock_,
+      .predictor = *predictor_,
+      .audit = *audit_,
+      .port = *port_,
+      .history = *history_,
+      .names = names_,
+      .refused = refused_,
+      .agreement = agreement_,
+      .settings = settings_,
+      .spread = spread_,
+      .cluster_keyring = cluster_keyring_,
+      .reload_keys = [this] { return reload_keys(); },
+      .edited_options = [this] { return edited_options(); },
+      .disk_trouble = [this] { return horizon_->trouble(); },
+      .tokens_end = [this] { return life_->tokens_end(); },
+      .page = [this](const nlohmann::json& question) { return web_->answer_operator(question); },
+      .why_past_unknown = life_->why_past_unknown(),
+      .rehearsal = rehearsal_,
+      .gossip = gossip_.get(),
+      .cluster = *cluster_};
 }
 
 Node::~Node() {
@@ -449,7 +452,7 @@ std::string Node::why_ended() const {
 
 std::string Node::ready_line() const {
   return "address=" + lcores_.front()->shard->address() +
-         " metrics=" + (web_ ? web_->metrics_url() : "off") +
+         " metrics=" + (options_.metrics.address.empty() ? "off" : web_->metrics_url()) +
          " admin=" + (options_.admin.socket.empty() ? "off" : options_.admin.socket);
 }
 

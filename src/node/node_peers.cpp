@@ -169,7 +169,7 @@ void Node::start_records() {
   events_ = repeat("events", std::chrono::milliseconds(50), [this] {
     history_->turn();
     audit_->turn(monotonic_ns());
-    if (web_) web_->turn();
+    web_->turn();
   });
   history_->start();
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "src/node/config/options.hpp"
@@ -74,9 +75,10 @@ struct NodeView {
   std::function<std::vector<std::string>()> edited_options;  // changes that need a restart
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can
   std::function<std::uint64_t()> tokens_end;  // above all tokens that the node knows of
-  std::string why_past_unknown;               // empty: the state directory was believed
-  RehearsalSource* rehearsal = nullptr;       // null: the clock is a real one
-  const GossipThread* gossip = nullptr;       // null: no gossip
+  std::function<nlohmann::json(const nlohmann::json&)> page;  // see WebServer::answer_operator()
+  std::string why_past_unknown;          // empty: the state directory was believed
+  RehearsalSource* rehearsal = nullptr;  // null: the clock is a real one
+  const GossipThread* gossip = nullptr;  // null: no gossip
   ClusterThread& cluster;
 
   [[nodiscard]] PeerView for_peers() const { return {options, name, lcores, clock, cluster}; }

@@ -110,7 +110,7 @@ std::vector<std::string> check_start(const Options& options) {
   if (options.cluster.coordinator == "etcd") {
     check_cluster(options, found);
   } else if (!options.gossip.address.empty()) {
-    found.need_ok("gossip.key_file: ", load_shared_keys(options.gossip.key_file));
+    found.need_ok("gossip.key_file: ", load_node_keys(options.gossip.key_file));
     found.need_ok("gossip.peers: ", parse_peers(options.gossip.peers));
   }
   // The port itself makes the interface of a TAP device.

@@ -286,7 +286,8 @@ foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'c
                         'left_holds': 'restart', 'reboot': 'restart',
                         'grandmasters': 'clocks', 'set_clocks': 'clocks',
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster',
-                        'trust': 'security', 'findings': 'prediction'}
+                        'trust': 'security', 'privacy': 'security', 'findings': 'prediction',
+                        'detached': 'command', 'job_safety': 'command', 'descendants': 'command'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
     env: {'SCALE_C': scale_c.full_path(), 'SLOW_LOG': slow_log.full_path()},
     depends: [scale_c, slow_log], kwargs: long_test, timeout: 600)

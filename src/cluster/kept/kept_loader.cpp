@@ -174,6 +174,7 @@ void KeptLoader::take_records(const Read& read) {
       const bool is_deleted =
           own != writer_.unwritten().end() && own->second.is_brought && own->second.record.empty();
       if (!is_deleted) slots[slot].records.push_back(pair.value);
+      if (pair.must_be_rewritten) slots[slot].must_be_rewritten = true;
     }
   }
 }
@@ -209,6 +210,7 @@ void KeptLoader::load(std::size_t lcore, const ClockReading& now) {
     if (found == found_.end()) continue;
     if (member_.self().lcore_of(member_.map().slots[next_slot_].owner.shard) != lcore) continue;
     slots.set(next_slot_);
+    are_corrected = are_corrected || (found->second.must_be_rewritten && member_.map().is_sealed);
     for (const std::string& record : found->second.records) {
       StoredHold& hold = holds.emplace_back(decode_stored_hold(record).value());
       const Nanoseconds end_ns =

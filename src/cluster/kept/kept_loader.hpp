@@ -63,6 +63,7 @@ class KeptLoader {
   struct Found {
     std::uint32_t epoch = 0;
     std::vector<std::string> records;
+    bool must_be_rewritten = false;
   };
 
   [[nodiscard]] bool owns(std::uint16_t slot, std::uint32_t epoch) const;

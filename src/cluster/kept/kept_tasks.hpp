@@ -66,7 +66,7 @@ class LoadTask final : public EngineTask {
       : left_(holds), loaded_(slots), duties_(duties) {}
 
   // The records' ends are by the clock of that reading, so nothing is loaded after a later step.
-  // `are_corrected`: they differ from the stored ends.
+  // `are_corrected`: they differ from what is stored, and must be stored again.
   void date(const ClockReading& now, bool are_corrected) {
     jumped_ns_ = now.jumped_ahead_ns;
     are_corrected_ = are_corrected;

@@ -57,6 +57,26 @@ void KeptWriter::follow_member() {
     return;
   std::erase_if(unwritten_, [this](const auto& each) { return is_void(each.second); });
   failed_at_ns_ = kLongAgo;
+  if (std::exchange(was_sealed_, member_.map().is_sealed) || !was_sealed_) return;
+  StoreAllTask store_all;
+  engines_.run_on_all(store_all);
+}
+
+// A stopped node has no record. If it has shared the kept locks so far, it may come back with a
+// release that cannot decrypt them.
+bool KeptWriter::may_seal(const ClockReading& now) const {
+  if (!member_.self().seals_kept || member_.map().is_sealed) return false;
+  const auto objects = [&](const auto& peer) {
+    return !peer.second.record.seals_kept &&
+           (member_.map().has_kept || seems_alive(peer.second, now) ||
+            member_.map().count_of(peer.first) != 0);
+  };
+  const auto is_stopped = [this](const auto& voter) {
+    return voter.first != member_.self().id && !member_.peers().contains(voter.first);
+  };
+  return std::ranges::none_of(member_.peers(), objects) &&
+         (!member_.map().has_kept ||
+          std::ranges::none_of(member_.tenure().quorum().voters(), is_stopped));
 }
 
 // After a step, a node knows a kept lock's exact end only if it has seen it being written. So all
@@ -133,7 +153,8 @@ std::optional<CoordinatorRequest> KeptWriter::step(StoreRoom room, const ClockRe
                    return each.second.is_brought;
                  });
   gets_on_ = obstacle_ != wire::Obstacle::kOlderNode && room == StoreRoom::kPlenty;
-  member_.giver().want_kept(!unwritten_.empty() && obstacle_ != wire::Obstacle::kOlderNode);
+  member_.giver().want_kept(!unwritten_.empty() && obstacle_ != wire::Obstacle::kOlderNode,
+                            may_seal(now));
   const bool may_write = member_.is_member() && member_.map().has_kept && !batch_ &&
                          is_due(failed_at_ns_, kBatchRetryNs, now);
   if (!may_write || unwritten_.empty()) return std::nullopt;

@@ -8,6 +8,7 @@
 //    batch cannot be applied after a later one;
 //  - no record is written until the map says that the cluster has kept locks. Releases that know
 //    none cannot read such a map, and so cannot serve;
+//  - likewise, records are encrypted only under a map that says so, which all nodes have wanted;
 //  - the namespaces with changes share each batch equally.
 //
 // A record is *brought* if the coordinator lacks it: after a restore, or from the node's time
@@ -79,6 +80,7 @@ class KeptWriter {
   void bring(std::span<const std::string> records);
   void follow_member();
   void follow_clock();
+  [[nodiscard]] bool may_seal(const ClockReading& now) const;
   void take_changes(std::size_t lcore, const ClockReading& now);
   void note(const KeptChange& change, std::size_t lcore, const ClockReading& now);
   [[nodiscard]] bool is_void(const Unwritten& change) const;
@@ -102,6 +104,7 @@ class KeptWriter {
   std::uint16_t last_namespace_ = 0;  // of the last batch
   bool has_brought_ = false;
   bool gets_on_ = true;
+  bool was_sealed_ = false;  // the last map
   bool has_failed_ = false;  // a batch got no answer, and none was stored since
   std::int64_t mark_revision_ = 0;
   Nanoseconds failed_at_ns_ = kLongAgo;

@@ -84,9 +84,10 @@ void SlotGiver::consider_move(const ClockReading& now) {
   const Nanoseconds slowness_ns = requests_.slowness(now);
   const bool is_quick = slowness_ns <= options_.term_default_ns / kBalancingPartOfTerm;
   if (!lease_.is_in_force(now) || requests_.is_late(now)) return;
-  if (wants_kept_ && !map_.has_kept) {
+  if (must_mark_map()) {
     SlotMap map = next_version_of(map_);
     map.has_kept = true;
+    map.is_sealed = wants_sealed_;
     requests_.begin_map_change(Purpose::kKeep, map, now);
     return;
   }

@@ -32,10 +32,12 @@ class SlotGiver {
   // False if the next owner has gone meanwhile: the hand-over is off.
   bool freeze(std::uint64_t move);
   void transferred(std::uint64_t move, HandOver how);
-  // While it is wanted, the member tries to write a map with SlotMap::has_kept.
-  void want_kept(bool is_wanted) {
-    if (!std::exchange(wants_kept_, is_wanted) && is_wanted && !map_.has_kept)
-      context_.wake(context_.now().tai.middle());
+  // While they are wanted, the member tries to write a map with SlotMap::has_kept and is_sealed.
+  void want_kept(bool is_wanted, bool is_sealed = false) {
+    const bool was_due = must_mark_map();
+    wants_kept_ = is_wanted;
+    wants_sealed_ = is_sealed;
+    if (!was_due && must_mark_map()) context_.wake(context_.now().tai.middle());
   }
 
   // The operator's order. To undrain ends a yield, too.
@@ -58,6 +60,9 @@ class SlotGiver {
   // Reasons to give all slots away.
   enum Unfit : std::uint8_t { kIsDrained, kClockIsOff, kDiskIsBehind, kIsUnreached, kUnfitCount };
 
+  [[nodiscard]] bool must_mark_map() const {
+    return map_.has_kept ? wants_sealed_ && !map_.is_sealed : wants_kept_;
+  }
   void set_unfit(Unfit reason, bool holds);
   void carry_on_move(const ClockReading& now);
   [[nodiscard]] bool next_owner_lives(const ClockReading& now) const;
@@ -75,6 +80,7 @@ class SlotGiver {
   Moves moves_;
   std::bitset<kUnfitCount> unfit_;
   bool wants_kept_ = false;
+  bool wants_sealed_ = false;
 };
 
 }  // namespace driftlock::cluster

@@ -175,6 +175,7 @@ void StoreView::take_map(const SlotMap& map, std::int64_t revision, Nanoseconds 
   map_dating_ = {};
   map_.version = map.version;
   map_.has_kept = map.has_kept;
+  map_.is_sealed = map.is_sealed;
   map_.first_token = map.first_token;
   context_.tokens.follow(map_, {context_.time.arrival()});
   ++map_changes_;

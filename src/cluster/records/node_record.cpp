@@ -9,6 +9,7 @@ namespace driftlock::cluster {
 namespace {
 
 constexpr std::uint32_t kRecordMagic = 0x324E4C44;  // "DLN2"
+constexpr std::uint8_t kSealsKept = 2;              // in the byte of keeps_locks
 
 // The first version refuses a record with further fields, but takes any name. So these follow the
 // name, which has no blanks, in hexadecimal digits.
@@ -49,7 +50,7 @@ std::string long_name(const NodeRecord& record) {
   more.put(record.standing_ns).put(record.start).put(static_cast<std::uint8_t>(record.keys.size()));
   for (const std::uint32_t key : record.keys) more.put(key);
   if (record.majority != 0 || record.keeps_locks) more.put(record.majority);
-  if (record.keeps_locks) more.put(std::uint8_t{1});
+  if (record.keeps_locks) more.put(record.seals_kept ? kSealsKept : std::uint8_t{1});
   if (record.keeps_locks && record.written_ns != 0) {
     more.put(record.written_ns).put(record.shift_ns).put(record.spread_ns);
     if (record.tokens_end != 0) more.put(record.tokens_end);
@@ -75,7 +76,9 @@ bool shorten_name(NodeRecord& record) {
     record.keys.resize(reader.get<std::uint8_t>());
     for (std::uint32_t& key : record.keys) key = reader.get<std::uint32_t>();
     if (reader.left() != 0) record.majority = reader.get<std::uint16_t>();
-    if (reader.left() != 0) record.keeps_locks = reader.get<std::uint8_t>() != 0;
+    const std::uint8_t keeps = reader.left() != 0 ? reader.get<std::uint8_t>() : 0;
+    record.keeps_locks = keeps != 0;
+    record.seals_kept = keeps >= kSealsKept;
     for (Nanoseconds* const field : {&record.written_ns, &record.shift_ns, &record.spread_ns}) {
       if (reader.left() != 0) *field = reader.get<Nanoseconds>();
     }

@@ -57,7 +57,8 @@ struct NodeRecord {
   Nanoseconds spread_ns = 0;   // the times here may be late by this much
   // Above all its tokens until its lease ends. 0: its release has no lanes of tokens.
   std::uint64_t tokens_end = 0;
-  std::string roster{};  // see recorded_roster.hpp. Its times are not shifted
+  std::string roster{};     // see recorded_roster.hpp. Its times are not shifted
+  bool seals_kept = false;  // with keeps_locks: it wants their records encrypted
 
   // Rises with every renewal of one incarnation, and is the same at every node.
   [[nodiscard]] Nanoseconds renewal() const { return saturating_add(lease_end_tai_ns, -shift_ns); }

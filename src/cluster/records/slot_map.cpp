@@ -11,6 +11,8 @@ namespace {
 constexpr std::uint32_t kMapMagic = 0x314D4C44;  // "DLM1"
 // The same layout. Releases without kept locks cannot read it, so they cannot grant a kept lock.
 constexpr std::uint32_t kMapWithKeptMagic = 0x324D4C44;  // "DLM2"
+// Likewise for releases that would ignore an encrypted record.
+constexpr std::uint32_t kSealedMapMagic = 0x334D4C44;  // "DLM3"
 
 }  // namespace
 
@@ -48,12 +50,14 @@ bool may_follow(const SlotMap& next, const SlotMap& before) {
     const OwnerEndpoint& first_owner = owners.try_emplace(slot.epoch, slot.owner).first->second;
     if (slot.epoch <= highest_epoch || first_owner != slot.owner) return false;
   }
-  return next.version > before.version && (next.has_kept || !before.has_kept);
+  return next.version > before.version && (next.has_kept || !before.has_kept) &&
+         (next.is_sealed || !before.is_sealed);
 }
 
 std::string encode(const SlotMap& map) {
   Writer writer;
-  writer.put(map.has_kept ? kMapWithKeptMagic : kMapMagic).put(map.version).put(kSlotCount);
+  writer.put(map.is_sealed ? kSealedMapMagic : (map.has_kept ? kMapWithKeptMagic : kMapMagic));
+  writer.put(map.version).put(kSlotCount);
   for (const SlotEntry& slot : map.slots) {
     writer.put(slot.owner.node).put(slot.owner.shard).put(slot.epoch);
     writer.put(slot.leases_until_tai_ns).put(static_cast<std::uint8_t>(slot.handed_over));
@@ -65,7 +69,8 @@ Result<SlotMap> decode_slot_map(std::string_view bytes) {
   Reader reader(bytes);
   SlotMap map;
   const auto magic = reader.get<std::uint32_t>();
-  map.has_kept = magic == kMapWithKeptMagic;
+  map.is_sealed = magic == kSealedMapMagic;
+  map.has_kept = magic == kMapWithKeptMagic || map.is_sealed;
   const bool known = magic == kMapMagic || map.has_kept;
   map.version = reader.get<std::uint64_t>();
   const bool sized = reader.get<std::uint32_t>() == kSlotCount;

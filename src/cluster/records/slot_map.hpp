@@ -58,6 +58,8 @@ struct SlotMap {
   std::array<SlotEntry, kSlotCount> slots;
   // The coordinator may have kept locks, which a new owner must load. Once set, it stays set.
   bool has_kept = false;
+  // With has_kept: their records may be encrypted. Once set, it stays set.
+  bool is_sealed = false;
   // Where the tokens begin for an owner that gains a slot; 0: in the range of the slot's epoch. It
   // is stored beside the map (StoreKeys::map_written()), so an earlier release drops it.
   std::uint64_t first_token = 0;

@@ -7,6 +7,7 @@
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/clock_evidence.hpp"
 #include "src/command/admin/live_clock.hpp"
+#include "src/command/admin/page_relay.hpp"
 #include "src/command/admin/phrases.hpp"
 #include "src/command/clock_tools.hpp"
 #include "src/command/commands.hpp"
@@ -27,6 +28,7 @@ struct ClockSettings : Settings {
 };
 struct StatusSettings : SearchSettings {
   bool checks = false;
+  bool serves_page = false;
 };
 struct PingSettings : Settings {
   std::uint32_t count = 5;
@@ -166,6 +168,9 @@ int check_status(const json& status) {
 }  // namespace
 
 int status_command(const StatusSettings& settings, const Report& report) {
+  if (settings.serves_page && (settings.checks || settings.local))
+    return report.fail(kExitUsage, "usage", "--page does not go with --check or --local");
+  if (settings.serves_page) return relay_page(settings, report);
   const AdminAnswer answer = ask_admin(settings, question_for("status", settings));
   if (!answer.ok()) return answer.fail(report);
   json status = answer.value();
@@ -287,6 +292,8 @@ void add_status_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command("status", "the health of the node and of its cluster");
   auto& own = line.runs_with(status_command);
   line.flag("--local", own.local, "this node alone");
+  line.flag("--page", own.serves_page,
+            "serve the whole status page, with the names of locks, to a browser on this machine");
   line.flag("--check", own.checks,
             "exit with 1 after a warning, 2 if locks are not served or etcd is away, 3 without an "
             "answer");

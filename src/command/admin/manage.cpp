@@ -92,7 +92,8 @@ int reload_keys_command(const Settings& settings, const Report& report) {
   for (const json& node : member(answer.value(), "nodes_with_other_keys"))
     lines += "\nnode " + node.dump() + " has other keys: copy the file, and run this command there";
   for (const json& id : member(answer.value(), "revoked_ids"))
-    lines += "\nthe file's key with id " + id.dump() + " is revoked: a new key needs another id";
+    lines += "\nthe file's key with id " + id.dump() +
+             " is revoked, or was removed at another node: a new key needs another id";
   for (const json& edited : member(answer.value(), "edited_options")) {
     if (!edited.is_string()) continue;
     lines += "\nnot read again, waits for the next start: " + printable(edited.get<std::string>());

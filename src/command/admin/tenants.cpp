@@ -192,7 +192,7 @@ void add_key_command(CommandSyntax& parent) {
       parent.command("key", "the clients' keys at all nodes: list, add, set, revoke");
   add_listing(line, "the keys and their rights, without secrets", "keys", describe_key);
   CommandSyntax& add = line.command(
-      "add", "make a key, and print its key file; without rights it may take any lock");
+      "add", "make a key, and print its key file; without rights it may lock in namespace 0");
   auto& added = add.runs_with(key_add_command);
   add.option("name", added.name, "the key's name").required();
   add_right_options(add, added);

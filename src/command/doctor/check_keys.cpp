@@ -3,6 +3,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "hw/client/key_file.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
@@ -27,6 +29,17 @@ void check_owner(const Site& site, const std::string& path, const struct stat& s
                       "the service cannot read it",
                       {"chown " + site.user + ": " + quoted(path)},
                       true});
+}
+
+void check_rights(const std::string& path, const std::vector<ClientKey>& keys, Findings& findings) {
+  const auto count =
+      std::ranges::count_if(keys, [](const ClientKey& key) { return !key.access.restricted(); });
+  if (count == 0) return;
+  findings.push_back({kKeysCheck,
+                      Level::kNote,
+                      path + " has keys without stated rights: " + std::to_string(count),
+                      "such a key lists and takes the locks of every namespace",
+                      {"driftlock key list", "driftlock key set NAME --write NAMESPACES"}});
 }
 
 void check_key_file(const Site& site, Findings& findings) {
@@ -67,6 +80,8 @@ void check_key_file(const Site& site, Findings& findings) {
                           keys.error().message,
                           "driftlockd does not start",
                           {"driftlock keygen"}});
+    } else {
+      check_rights(path, keys.value(), findings);
     }
   }
 }

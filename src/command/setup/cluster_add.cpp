@@ -87,8 +87,8 @@ Inherited inherit_options(const json& options, const std::string& new_host) {
     Options changed = defaults;
     const bool is_default = set_option(changed, assignment).ok() &&
                             value_text(changed, *row) == value_text(defaults, *row);
-    // The plan has values of its own for these three.
-    if (is_default && !is_address && name != "metrics.show_locks") continue;
+    // The plan has values of its own for these two.
+    if (is_default && !is_address) continue;
     if (is_among(kMachineOptions, name)) {
       found.left_out.push_back(name);
     } else {
@@ -161,7 +161,6 @@ int cluster_add_command(const AddSettings& settings, const Report& report) {
   wish.nodes = {settings.node};
   wish.etcd = text(options, "cluster.etcd_endpoints");
   wish.runs_etcd = files.value().contains("etcd_authority");
-  wish.encrypts = false;  // cluster.encrypt is inherited
   wish.assignments.insert(wish.assignments.begin(), inherited.assignments.begin(),
                           inherited.assignments.end());
   if (wish.directory.empty()) wish.directory = "cluster-node" + std::to_string(id.value());

@@ -89,7 +89,6 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
       "cluster.key_file=" + place("/etc/driftlock") + "/cluster.key",
       "auth.keys_file=" + place("/etc/driftlock") + "/keys.toml",
       "metrics.address=" + address_with_port(node.address, 9478),
-      "metrics.show_locks=false",
       "admin.socket=" + place("/run/driftlock") + "/admin.sock"};
   if (!wish.in_place)
     all.insert(all.end(), {"admin.watch_socket=/run/driftlock/watch.sock",
@@ -100,7 +99,7 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
   if (wish.runs_etcd && wish.in_place)
     all.push_back("cluster.etcd_directory=" + place("") + "/etcd");
   if (!node.device.empty()) all.insert(all.end(), {"port.kind=dpdk", "port.device=" + node.device});
-  if (wish.encrypts) all.emplace_back("cluster.encrypt=true");
+  if (!wish.encrypts) all.emplace_back("cluster.encrypt=false");
   if (!wish.ptp.empty()) all.push_back("clock.ptp4l_socket=" + place("/var/run") + "/ptp4l");
   if (wish.ptp == "hardware") {
     all.emplace_back("clock.source=phc");
@@ -277,7 +276,7 @@ std::string plan_first_client(const ClusterWish& wish, const std::vector<std::st
     plan.files.insert(plan.files.end(),
                       {{folder + "/client.key", key, 0600}, {folder + "/client.toml", settings}});
   }
-  return key;
+  return key + "write = \"0\"\n";
 }
 
 // Returns the key's entry for the nodes.

@@ -17,6 +17,7 @@ namespace {
 struct KeygenSettings : Settings {
   std::string name = "client";
   std::string add_to;
+  std::string namespaces = "0";  // in which it may take locks
   bool encrypts = true;
 };
 
@@ -37,6 +38,11 @@ std::uint64_t free_id_of_output() {
   return keys.ok() ? free_id(keys.value()) : 1;
 }
 
+std::string entry_of(const KeygenSettings& settings, std::uint64_t id, const std::string& key) {
+  return key_entry(id, settings.name, key, settings.encrypts) +
+         "\nwrite = " + in_quotes(settings.namespaces);
+}
+
 // Appends, so that the file keeps its owner. Returns the id. After an error the file is as before.
 Result<std::uint64_t> add_client(const KeygenSettings& settings, const std::string& key) {
   const std::string& path = settings.add_to;
@@ -51,8 +57,7 @@ Result<std::uint64_t> add_client(const KeygenSettings& settings, const std::stri
       std::ranges::count(*keys, settings.name, &ClientKey::name) != 0)
     return Error{path + " has a client named " + settings.name + " already"};
   const std::uint64_t id = settings.client_id.value_or(free_id(*keys));
-  const std::string entry =
-      (size == 0 ? "" : "\n") + key_entry(id, settings.name, key, settings.encrypts) + "\n";
+  const std::string entry = (size == 0 ? "" : "\n") + entry_of(settings, id, key) + "\n";
   errno = ENOSPC;  // a short write sets none
   const bool written =
       write(file.get(), entry.data(), entry.size()) == std::ssize(entry) && fsync(file.get()) == 0;
@@ -67,8 +72,9 @@ Result<std::uint64_t> add_client(const KeygenSettings& settings, const std::stri
 
 void protect_output() {
   struct stat out {};
-  if (fstat(STDOUT_FILENO, &out) == 0 && S_ISREG(out.st_mode) && out.st_size == 0)
-    fchmod(STDOUT_FILENO, 0600);
+  if (fstat(STDOUT_FILENO, &out) != 0 || !S_ISREG(out.st_mode)) return;
+  // A file with earlier keys may be meant for its group.
+  fchmod(STDOUT_FILENO, out.st_size == 0 ? 0600 : out.st_mode & (S_IRWXU | S_IRWXG));
 }
 
 std::string in_quotes(const std::string& text) {
@@ -84,21 +90,24 @@ std::string key_entry(std::uint64_t id, const std::string& name, const std::stri
 int keygen_command(const KeygenSettings& settings, const Report& report) {
   if (printable(settings.name) != settings.name)
     return report.fail(kExitUsage, "usage", "--name must be UTF-8 without control characters");
+  ClientKey trial;
+  if (const Status right = set_right(trial, "write", settings.namespaces); !right.ok())
+    return report.fail(kExitUsage, "usage", "--" + right.error().message);
   const std::string key = format_key(random_seed());
+  protect_output();
   const bool adds = !settings.add_to.empty();
   const bool creates = adds && access(settings.add_to.c_str(), F_OK) != 0;
   const Result<std::uint64_t> id =
       adds ? add_client(settings, key) : settings.client_id.value_or(free_id_of_output());
   if (!id.ok()) return report.fail(kExitUsage, "key_file", id.error().message);
   if (creates) report.note(settings.add_to + " did not exist: it is new, and has only this client");
-  if (adds) protect_output();
   report.result({{"id", id.value()}, {"name", settings.name}, {"key", key}},
-                key_entry(id.value(), settings.name, key, settings.encrypts));
+                entry_of(settings, id.value(), key));
   report.note(adds ? "this is the client's key file. Copy " + settings.add_to +
                          " to every node, and run `driftlock reload-keys` there"
                    : "for a client, add this to the node's auth.keys_file (--add FILE does that, "
                      "with a free id) and, alone, to the client's key file; a cluster's key goes "
-                     "into cluster.key_file only; mode 600");
+                     "into cluster.key_file only; mode 600, owned by the user who reads it");
   return kExitOk;
 }
 
@@ -110,6 +119,8 @@ void add_keygen_command(CommandSyntax& parent) {
   line.flag(
       "--no-encrypt", [&own] { own.encrypts = false; },
       "sessions are only signed, as release 0.1.0 needs");
+  line.option("--write", own.namespaces,
+              "namespaces in which it may take locks, as 7,100-199 or '*' [0]");
   line.option("--add", own.add_to, "also append it to this key file of the nodes");
 }
 

@@ -191,6 +191,7 @@ std::vector<std::string> PrivateNode::command_line(const std::vector<std::string
       "port.udp_port=" + (is_temporary_ ? "0" : port_if_free(SOCK_DGRAM, kDevUdpPort)),
       "metrics.address=" +
           (is_temporary_ ? "" : "127.0.0.1:" + port_if_free(SOCK_STREAM, kDevPagePort)),
+      "metrics.show_locks=true",
       "clock.trust_unsynchronized=true",
       "log.level=error"};
   all.insert(all.end(), options.begin(), options.end());

@@ -325,6 +325,7 @@ constexpr AdminCommand kAdminCommands[] = {
      [](const Asked& a) {
        return json(history_answer(a.view.for_holds(), *a.view.settings.tenants(), a.question));
      }},
+    {"page", always, [](const Asked& a) { return a.view.page(a.question); }},
     {"options", always, [](const Asked& a) { return options_answer(a.view.options); }},
     {"clients", always,
      [](const Asked& a) {

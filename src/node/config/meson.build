@@ -7,6 +7,7 @@ node_options_lib = static_library('driftlock_node_options',
   'options.cpp',
   'port_device.cpp',
   'port_options.cpp',
-  dependencies: [hw_os_dep, tomlplusplus_dep],
+  'private_file.cpp',
+  dependencies: [hw_os_dep, hw_client_dep, tomlplusplus_dep],
   override_options: wiring)
 node_options_dep = declare_dependency(link_with: node_options_lib, dependencies: hw_os_dep)

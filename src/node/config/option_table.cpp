@@ -221,11 +221,11 @@ std::vector<OptionRow> connection_rows() {
        "`cluster.grace_ms`."},
       {"cluster.etcd_compact", Flag{DRIFTLOCK_FIELD(bool, cluster.etcd_compact), true},
        "Whether nodes compact etcd's history. They keep one revision for each 4 KiB of etcd's "
-       "quota. Compaction also affects etcd's other users."},
-      {"cluster.encrypt", Flag{DRIFTLOCK_FIELD(bool, cluster.encrypt), false},
+       "quota. If etcd may have other users, they compact only once half of that quota is used."},
+      {"cluster.encrypt", Flag{DRIFTLOCK_FIELD(bool, cluster.encrypt), true},
        "Whether the node encrypts its traffic to other nodes, including gossip. It always "
-       "accepts encrypted and unencrypted traffic. Earlier releases accept only unencrypted "
-       "traffic."},
+       "accepts encrypted and unencrypted traffic. Release 0.1.0 accepts only unencrypted "
+       "traffic. If it is true at all nodes, kept locks and values are encrypted in etcd too."},
   };
 }
 
@@ -375,8 +375,9 @@ std::vector<OptionRow> operator_rows() {
                       is_host_port_or_empty),
        "Where Prometheus scrapes `/metrics`; empty: nowhere. Port 0: the kernel chooses, and the "
        "ready line names it."},
-      {"metrics.show_locks", Flag{DRIFTLOCK_FIELD(bool, metrics.show_locks), true},
-       "Whether the status page and the metrics name locks, tokens and clients."},
+      {"metrics.show_locks", Flag{DRIFTLOCK_FIELD(bool, metrics.show_locks), false},
+       "Whether the status page and the metrics name locks, tokens and clients to anybody who "
+       "reaches `metrics.address`. `driftlock status --page` shows them to an operator."},
       {"admin.socket",
        DRIFTLOCK_TEXT(admin.socket, "/run/driftlock/admin.sock",
                       "an absolute path of less than 108 bytes, or nothing", is_socket_path),

@@ -5,8 +5,8 @@
 #include <initializer_list>
 #include <utility>
 
-#include "hw/client/key_file.hpp"
 #include "src/base/printable.hpp"
+#include "src/node/config/private_file.hpp"
 #include "src/node/etcd/etcd_grpc.hpp"
 #include "src/node/etcd/etcd_json.hpp"
 
@@ -29,7 +29,7 @@ constexpr auto kPause = std::chrono::milliseconds(500);
 constexpr auto kMeasuredEach = std::chrono::seconds(15);
 
 Result<std::string> first_line(const std::string& path) {
-  const Status secret = check_secret_file(path);
+  const Status secret = check_private_file(path);
   if (!secret.ok()) return secret.error();
   std::ifstream file(path);
   std::string line;
@@ -104,6 +104,10 @@ Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
     Result<std::string> password = first_line(options.etcd_password_file);
     if (!password.ok()) return Error{"cluster.etcd_password_file: " + password.error().message};
     etcd.password = *password;
+  }
+  if (!options.etcd_key_file.empty()) {
+    if (const Status is_private = check_private_file(options.etcd_key_file); !is_private.ok())
+      return Error{"cluster.etcd_key_file: " + is_private.error().message};
   }
   const OwnEtcd own(options);
   if (const Result<std::string> authority = own.read_authority(); !authority.ok())
@@ -316,6 +320,8 @@ void EtcdCoordinator::keep_space() {
   if (Steady::now() >= measure_at_) {
     measure_at_ = Steady::now() + kMeasuredEach;
     if (!why_not_compacted_.empty()) compacted_.reset();
+    if (options_.compacts && !options_.is_own && users_ != EtcdUsers::kOthersToo)
+      look_for_other_users();
     http_.start({.url = endpoint() + "/metrics",
                  .timeout_ns = slow_call_ns(options_.timeout_ns),
                  .on_end = [this](const HttpResponse& response) {
@@ -327,9 +333,27 @@ void EtcdCoordinator::keep_space() {
   }
   if (!options_.compacts || !measured_) return;
   // The first one removes nothing. It tells at once whether etcd allows it, not when etcd is full.
-  const std::optional<std::int64_t> up_to = space_.compaction(revision_, compacted_.value_or(0));
+  const bool may_compact = space_.may_be_compacted(users_);
+  const std::optional<std::int64_t> up_to =
+      may_compact ? space_.compaction(revision_, compacted_.value_or(0)) : std::nullopt;
   if (up_to || !compacted_) compact(compacted_.emplace(up_to.value_or(kNoRevision)));
-  if (outgrown_) compact(*std::exchange(outgrown_, std::nullopt));
+  if (outgrown_ && may_compact) compact(*std::exchange(outgrown_, std::nullopt));
+}
+
+// Reads the first key before /driftlock/, and the first one after it.
+void EtcdCoordinator::look_for_other_users() {
+  CoordinatorRequest request;
+  request.read_after = {{"/driftlock./", ""}, {"\xff/", "/driftlock/\xff"}};
+  request.then = {"/driftlock./", "\xff/"};
+  request.page_keys = 1;
+  HttpCall call = make_call({"/v3/kv/txn", "/etcdserverpb.KV/Txn"},
+                            (grpc_ ? etcd_grpc::transaction : etcd_transaction)(request));
+  call.on_end = [this, request, grpc = grpc_](const HttpResponse& response) {
+    if (!trouble_of(response, grpc).empty()) return;
+    if (const CoordinatorAnswer answer = decode(request, response, grpc); answer.reached)
+      users_ = answer.read.empty() ? EtcdUsers::kOnlyDriftlock : EtcdUsers::kOthersToo;
+  };
+  http_.start(std::move(call));
 }
 
 void EtcdCoordinator::follow_members() {

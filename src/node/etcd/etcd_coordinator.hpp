@@ -98,6 +98,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   void authenticate(std::size_t tries_left);
   void keep_watching();
   void keep_space();
+  void look_for_other_users();
   void follow_members();
   void compact(std::int64_t revision);
 
@@ -130,6 +131,7 @@ class EtcdCoordinator final : public cluster::Coordinator {
   std::int64_t revision_ = 0;
   std::optional<std::int64_t> compacted_;  // the revision that was last asked for
   bool has_tried_compaction_ = false;
+  EtcdUsers users_ = options_.is_own ? EtcdUsers::kOnlyDriftlock : EtcdUsers::kUnknown;
   std::string why_not_compacted_;
 };
 

@@ -2,7 +2,7 @@
 //
 // etcd keeps every revision until somebody compacts it, and refuses all writes at its quota.
 // Compaction affects all of etcd's users, so the node keeps a long history and lets the operator's
-// own retention act first.
+// own retention act first. An etcd with other users it compacts only to keep it from filling up.
 #pragma once
 
 #include <algorithm>
@@ -21,6 +21,9 @@ namespace driftlock {
                 : "run `etcdctl compact REVISION`, `etcdctl defrag --cluster` and `etcdctl alarm "
                   "disarm`";
 }
+
+// kUnknown: etcd has not answered yet, or does not show the node its other keys.
+enum class EtcdUsers : std::uint8_t { kUnknown, kOnlyDriftlock, kOthersToo };
 
 struct EtcdSpace {
   std::int64_t size_bytes = 0;  // of its file, which is what the quota counts; 0: not known
@@ -51,6 +54,9 @@ struct EtcdSpace {
         used_bytes == 0 ? 0 : 100 * (used_bytes + 2 * written_bytes) / quota_bytes;
     if (part >= 85) return cluster::StoreRoom::kNone;
     return part >= 70 ? cluster::StoreRoom::kScarce : cluster::StoreRoom::kPlenty;
+  }
+  [[nodiscard]] bool may_be_compacted(EtcdUsers users) const {
+    return users == EtcdUsers::kOnlyDriftlock || 2 * used_bytes >= quota_bytes;
   }
   [[nodiscard]] bool is_outdated() const { return written_bytes > quota_bytes / 32; }
   // A node's record takes some 200 bytes, so these fill a twentieth of the quota.

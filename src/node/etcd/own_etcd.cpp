@@ -10,6 +10,7 @@
 #include "hw/client/key_file.hpp"
 #include "hw/tls/certificates.hpp"
 #include "src/base/leading_number.hpp"
+#include "src/node/config/private_file.hpp"
 
 namespace driftlock {
 namespace {
@@ -73,7 +74,7 @@ Result<std::string> OwnEtcd::read_authority() const {
   if (!is_used()) return std::string();
   const std::string& path = options_.etcd_authority_file;
   const std::string option = "cluster.etcd_authority_file: ";
-  if (const Status secret = check_secret_file(path); !secret.ok())
+  if (const Status secret = check_private_file(path); !secret.ok())
     return Error{option + secret.error().message};
   std::string authority = read_pem(path);
   if (const auto trial = issue_identity(authority, {}, std::time(nullptr)); !trial.ok())

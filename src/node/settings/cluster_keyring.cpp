@@ -57,7 +57,7 @@ ClusterKeyring::ClusterKeyring(const Options& options, Install install)
 }
 
 Status ClusterKeyring::load() {
-  Result<std::vector<SecretKey>> keys = load_shared_keys(options_.cluster.key_file);
+  Result<std::vector<SecretKey>> keys = load_node_keys(options_.cluster.key_file);
   if (!keys.ok()) return Error{"cluster.key_file: " + keys.error().message};
   const std::lock_guard held(mutex_);
   file_keys_ = std::move(keys).value();

@@ -40,7 +40,8 @@ Status NodeSettings::load() {
                  "delete it, and the node gets them from the others"};
   }
   // The lowest version makes these changes the same at every node.
-  const SharedSettings::Changes claims = follow_key_file(shared.value(), *keys);
+  SharedSettings::Changes claims = follow_key_file(shared.value(), *keys);
+  claims.merge(follow_removals(shared.value(), options_.cluster.node_id, *keys, *keys));
   shared->change(claims, 0);
   is_unstored_ = !claims.empty();
   const std::lock_guard held(mutex_);
@@ -57,6 +58,8 @@ Status NodeSettings::reload_key_file() {
   SharedSettings next = *shared();
   next.change(follow_key_file(next, *file_keys()), 0);
   next.change(follow_key_file(next, *keys), 0);
+  if (options_.cluster.coordinator == "etcd")
+    next.change(follow_removals(next, options_.cluster.node_id, *file_keys(), *keys), 0);
   const bool has_changed = next != *shared();
   Status adopted = adopt(std::move(keys).value(), std::move(next));
   if (adopted.ok() && has_changed) store();

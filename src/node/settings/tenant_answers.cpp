@@ -102,6 +102,7 @@ json add_key(const SettingsView& view, const json& order, const std::string& ask
       client.id = 100'000'000 + randombytes_uniform(900'000'000);
     KeyRights rights = order.value("rights", KeyRights());
     if (rights.contains("operate")) rights.try_emplace("write", "");  // no locks unless stated
+    if (!rights.contains("read") && !rights.contains("watch")) rights.try_emplace("write", "0");
     Result<Changes> changes = change_rights(tenants, client, rights);
     if (!changes.ok()) return changes;
     changes->insert(

@@ -40,6 +40,16 @@ std::string field_for(const SecretKey& secret) {
   return "for_" + std::to_string(fingerprint(secret));
 }
 
+// Its value is the id of the node that has removed the key; empty: the key is back.
+std::string removal_setting(const ClientKey& key) {
+  return "removed/" + std::to_string(key.id) + "/" + std::to_string(fingerprint(key.key));
+}
+
+std::string remover_of(const SharedSettings& shared, const ClientKey& key) {
+  const auto found = shared.entries().find(removal_setting(key));
+  return found == shared.entries().end() ? "" : found->second.value;
+}
+
 bool are_for(const ClientKey& key, Fields fields) {
   const auto is_named = [&fields](const SecretKey& secret) {
     return fields[field_for(secret)] == "yes";
@@ -120,6 +130,9 @@ Tenants Tenants::resolve(const Options& options, const std::vector<ClientKey>& f
   for (const ClientKey& client : file_keys) tenants.keys[client.id] = {client, true};
   for (auto& [id, fields] : fields_by_id<std::uint64_t>(shared, "key/"))
     lay_over_key(options, id, std::move(fields), tenants);
+  for (const ClientKey& client : file_keys) {
+    if (!remover_of(shared, client).empty()) tenants.keys[client.id].is_revoked = true;
+  }
   tenants.rules = split_namespace_rules(options.namespaces.rules);
   lay_over_rules(options, shared, tenants.rules);
   return tenants;
@@ -170,6 +183,26 @@ SharedSettings::Changes claim_settings(const SharedSettings& shared, const Clien
   if (are_for(key, fields)) return changes;
   for (const auto& [field, value] : fields)
     changes.try_emplace(key_setting(key.id, field), field == "added_by" ? "" : kVoid);
+  return changes;
+}
+
+SharedSettings::Changes follow_removals(const SharedSettings& shared, std::int64_t node,
+                                        const std::vector<ClientKey>& before,
+                                        const std::vector<ClientKey>& now) {
+  std::map<std::uint64_t, const ClientKey*> left;
+  for (const ClientKey& key : before) left[key.id] = &key;
+  SharedSettings::Changes changes;
+  for (const ClientKey& key : now) {
+    const auto former = left.find(key.id);
+    const bool has_stayed =
+        former != left.end() && (former->second->key == key.key ||
+                                 std::ranges::contains(key.former_keys, former->second->key));
+    if (has_stayed) left.erase(former);
+    const std::string remover = remover_of(shared, key);
+    if (!remover.empty() && (!has_stayed || remover == std::to_string(node)))
+      changes[removal_setting(key)] = "";
+  }
+  for (const auto& [id, key] : left) changes[removal_setting(*key)] = std::to_string(node);
   return changes;
 }
 

@@ -43,6 +43,12 @@ struct Tenants {
 // Returns the changes that make the settings of its id this key's, and void those of another key.
 [[nodiscard]] SharedSettings::Changes claim_settings(const SharedSettings& shared,
                                                      const ClientKey& key);
+// The changes that make a key invalid at all nodes if it has left the file of the node `node`, and
+// valid again if it has returned to a file. At a start, `before` and `now` are the same.
+[[nodiscard]] SharedSettings::Changes follow_removals(const SharedSettings& shared,
+                                                      std::int64_t node,
+                                                      const std::vector<ClientKey>& before,
+                                                      const std::vector<ClientKey>& now);
 // The changes that keep settings with their keys: a key has a new secret beside its former one, or
 // an earlier release has made settings that name no key.
 [[nodiscard]] SharedSettings::Changes follow_key_file(const SharedSettings& shared,

@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "hw/client/key_file.hpp"
+#include "src/node/config/private_file.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/state/state_file.hpp"
 
@@ -59,7 +60,8 @@ ClusterKeys derive_cluster_keys(const SecretKey& key, const SecretKey& of_file) 
   return {.between_nodes = derive_session_key(key, {}, {}, 1),
           .gossip = derive_session_key(key, {}, {}, 4),
           .ticket_key = derive_session_key(key, {}, {}, 2),
-          .hash_seed = derive_session_key(of_file, {}, {}, 3).words[0]};
+          .hash_seed = derive_session_key(of_file, {}, {}, 3).words[0],
+          .kept_key = derive_key(of_file, "driftlock v1 kept locks")};
 }
 
 std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all) {
@@ -68,8 +70,13 @@ std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all) {
   return keys;
 }
 
+Result<std::vector<SecretKey>> load_node_keys(const std::string& path) {
+  const Status is_private = check_private_file(path);
+  return is_private.ok() ? load_shared_keys(path) : is_private.error();
+}
+
 Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path) {
-  Result<std::vector<SecretKey>> shared = load_shared_keys(path);
+  Result<std::vector<SecretKey>> shared = load_node_keys(path);
   if (!shared.ok()) return Error{"cluster.key_file: " + shared.error().message};
   std::vector<ClusterKeys> all;
   for (const SecretKey& key : *shared) all.push_back(derive_cluster_keys(key, key));
@@ -82,7 +89,9 @@ Status apply_auth_options(const Options& options, ClientKey& client) {
 }
 
 Result<std::vector<ClientKey>> load_clients(const Options& options) {
-  Result<std::vector<ClientKey>> clients = load_key_file(options.auth.keys_file);
+  const Status is_private = check_private_file(options.auth.keys_file);
+  Result<std::vector<ClientKey>> clients =
+      is_private.ok() ? load_key_file(options.auth.keys_file) : is_private.error();
   if (!clients.ok()) {
     const bool is_missing = access(options.auth.keys_file.c_str(), F_OK) != 0 && errno == ENOENT;
     return Error{"auth.keys_file: " + clients.error().message +

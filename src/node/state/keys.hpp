@@ -18,11 +18,14 @@ struct ClusterKeys {
   SecretKey gossip;
   SecretKey ticket_key;
   std::uint64_t hash_seed = 0;
+  SecretKey kept_key{};
 };
-// The hash of a running lock table cannot change, so its seed comes from the key of
-// cluster.key_file, `of_file`.
+// The hash of a running lock table cannot change, and kept locks outlive a rotation. So the seed
+// and `kept_key` come from the key of cluster.key_file, `of_file`.
 [[nodiscard]] ClusterKeys derive_cluster_keys(const SecretKey& key, const SecretKey& of_file);
 [[nodiscard]] std::vector<SecretKey> keys_between_nodes(const std::vector<ClusterKeys>& all);
+// load_shared_keys() of a private file.
+[[nodiscard]] Result<std::vector<SecretKey>> load_node_keys(const std::string& path);
 // The first key signs; the others are also accepted (load_shared_keys()).
 [[nodiscard]] Result<std::vector<ClusterKeys>> load_cluster_keys(const std::string& path);
 

@@ -1,6 +1,7 @@
 node_state_lib = static_library('driftlock_node_state',
   'former_peers.cpp',
   'kept_file_io.cpp',
+  'kept_seal.cpp',
   'keys.cpp',
   'left_holds.cpp',
   'left_kept.cpp',

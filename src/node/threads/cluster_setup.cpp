@@ -44,6 +44,7 @@ cluster::NodeRecord record_of(const EtcdClusterThread::Parts& parts) {
   record.gossip_ipv6 = heard.ipv6;
   record.gossip_port = parts.gossip.udp_port();
   record.horizon_tai_ns = parts.leases_before_end_tai_ns;
+  record.seals_kept = options.cluster.encrypt;
   record.keys = cluster::fingerprints_of(keys_between_nodes(parts.keys));
   return record;
 }
@@ -108,6 +109,8 @@ EtcdClusterThread::EtcdClusterThread(const Parts& parts, EtcdOptions etcd)
     : ClusterThread(parts.bell, parts.now, parts.identity.start),
       parts_(parts),
       etcd_(std::move(etcd)),
+      seal_(store_keys(parts.options).kept(),
+            recall_kept_keys(parts.options.node.state_directory, parts.keys)),
       node_(node_options(parts),
             {record_of(parts), parts.identity, parts.incarnation - 1, parts.map_version,
              parts.tokens_end, parts.unknown_leases_ns, parts.voters, parts.steps,

@@ -59,8 +59,15 @@ std::uint64_t EtcdClusterThread::news() const {
   return sum_of(parts_.lcores, [](const Lcore& each) { return news_of(*each.engine); });
 }
 
+void EtcdClusterThread::ask_coordinator(const cluster::CoordinatorRequest& request) {
+  cluster::CoordinatorRequest sent = request;
+  if (node_.member().map().is_sealed) seal_.seal(sent);
+  etcd_.begin(sent);
+}
+
 void EtcdClusterThread::take_answers() {
   for (cluster::CoordinatorAnswer answer; etcd_.next(answer);) {
+    seal_.open(answer);
     if (auto errand = errands_.extract(answer.id); !errand.empty()) {
       errand.mapped().set_value(answer);
     } else {

@@ -8,6 +8,7 @@
 #include "hw/net/gossip_socket.hpp"
 #include "src/base/instants.hpp"
 #include "src/node/etcd/etcd_coordinator.hpp"
+#include "src/node/state/kept_seal.hpp"
 #include "src/node/state/keys.hpp"
 #include "src/node/threads/cluster_thread.hpp"
 #include "src/node/threads/gossip_thread.hpp"
@@ -63,9 +64,7 @@ class EtcdClusterThread final : public ClusterThread, private cluster::ClusterHo
   [[nodiscard]] ClockReading now() const override { return parts_.now(); }
   [[nodiscard]] Nanoseconds uptime() const override;
   void send(const Endpoint& to, std::vector<std::uint8_t> datagram) override;
-  void ask_coordinator(const cluster::CoordinatorRequest& request) override {
-    etcd_.begin(request);
-  }
+  void ask_coordinator(const cluster::CoordinatorRequest& request) override;
   [[nodiscard]] cluster::StoreRoom store_room() const override { return etcd_.space().room(); }
   void log(const cluster::Note& note) override { unlogged_.push_back(note); }
   [[nodiscard]] Nanoseconds disk_horizon() const override { return parts_.disk_horizon().ns; }
@@ -86,6 +85,7 @@ class EtcdClusterThread final : public ClusterThread, private cluster::ClusterHo
 
   const Parts parts_;
   EtcdCoordinator etcd_;
+  const KeptSeal seal_;
   cluster::ClusterNode node_;
   std::uint64_t news_seen_ = 0;  // when the turn began
   // The addresses of unbound nodes that have asked: a record would have a former one.

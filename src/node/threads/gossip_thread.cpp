@@ -15,6 +15,7 @@
 #include "hw/os/tick_counter.hpp"
 #include "src/node/log/background_log.hpp"
 #include "src/node/log/log.hpp"
+#include "src/node/state/keys.hpp"
 
 namespace driftlock {
 namespace {
@@ -78,7 +79,7 @@ Result<std::unique_ptr<GossipThread>> GossipThread::open(const Parts& parts) {
   if (parts.cluster_id != kNobody) {
     gossip.self = parts.cluster_id;
   } else {
-    Result<std::vector<SecretKey>> shared = load_shared_keys(options.key_file);
+    Result<std::vector<SecretKey>> shared = load_node_keys(options.key_file);
     if (!shared.ok()) return Error{"gossip.key_file: " + shared.error().message};
     // A key of its own: the file may be the cluster's, which derives others from it.
     for (const SecretKey& key : *shared) {

@@ -35,21 +35,22 @@ void append(std::string& out, const char* name, const std::string& json) {
 
 }  // namespace
 
-std::string StatusPage::state_json() {
+std::string StatusPage::state_json(bool shows_names) {
   std::unique_lock lock(mutex_);
+  State& state = states_[shows_names ? 1 : 0];
   const auto now = std::chrono::steady_clock::now();
-  if (state_.empty() || now - made_at_ >= kStateAge) {
-    made_at_ = std::chrono::steady_clock::time_point::max();  // meanwhile others get the one before
+  if (state.json.empty() || now - state.made_at >= kStateAge) {
+    // Meanwhile others get the one before.
+    state.made_at = std::chrono::steady_clock::time_point::max();
     lock.unlock();
-    std::string state = make_state();
+    std::string made = make_state(shows_names);
     lock.lock();
-    state_ = std::move(state);
-    made_at_ = now;
+    state = {std::move(made), now};
   }
-  return state_;
+  return state.json;
 }
 
-std::string StatusPage::make_state() const {
+std::string StatusPage::make_state(bool shows_names) const {
   std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
   const auto ask = [&](const char* name, const std::string& question) {
     std::string answer =
@@ -57,13 +58,13 @@ std::string StatusPage::make_state() const {
     answer.pop_back();  // its newline
     append(out, name, answer);
   };
-  const nlohmann::json status{
-      {"command", "status"}, {"scope", "cluster"}, {"names", view_.options.metrics.show_locks}};
+  const nlohmann::json status{{"command", "status"}, {"scope", "cluster"}, {"names", shows_names}};
   ask("status", status.dump());
   for (const PageSection& section : kSections) {
-    if (section.names && !view_.options.metrics.show_locks) {
+    if (section.names && !shows_names) {
       append(out, section.name,
-             R"({"error":"metrics.show_locks = false","locks":[],"deadlocks":[],"clients":[]})");
+             R"({"error":")" + std::string(kNamesAreHidden) +
+                 R"(","locks":[],"deadlocks":[],"clients":[]})");
       continue;
     }
     ask(section.name, section.question);
@@ -74,7 +75,6 @@ std::string StatusPage::make_state() const {
 std::string StatusPage::search_json(const std::string& word, const std::string& space,
                                     std::int64_t from_unix_ms, std::int64_t to_unix_ms) {
   using nlohmann::json;
-  if (!view_.options.metrics.show_locks) return R"({"error":"metrics.show_locks = false"})";
   const std::unique_lock lock(search_mutex_, std::try_to_lock);
   const Nanoseconds now_ns =
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);

@@ -2,6 +2,7 @@
 // asked. Thread-safe. And the page's own files, which are linked into the daemon.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <mutex>
 #include <string>
@@ -21,6 +22,9 @@ struct PageFile {
 // Null if there is no such file.
 [[nodiscard]] const PageFile* find_page_file(std::string_view path);
 
+inline constexpr std::string_view kNamesAreHidden =
+    "`driftlock status --page` shows the names; here metrics.show_locks = false";
+
 class StatusPage {
  public:
   explicit StatusPage(const NodeView& view) : view_(view), history_(view) {}
@@ -28,7 +32,7 @@ class StatusPage {
   void turn() { history_.turn(); }
   // One object: `unix_ms`, and the admin socket's answers by command: status, clock, locks (those
   // held), waiting (those waited for, with queues and deadlocks), and what else the node knows.
-  [[nodiscard]] std::string state_json();
+  [[nodiscard]] std::string state_json(bool shows_names);
   // {"fields": [...], "samples": [[...], ...]}, oldest first; `since_unix_ms`: later ones only.
   [[nodiscard]] std::string history_json(std::int64_t since_unix_ms) const;
   // `locks`, `clients` and `history` that match `word`, in the namespace `space` unless that is
@@ -38,15 +42,18 @@ class StatusPage {
                                         std::int64_t from_unix_ms, std::int64_t to_unix_ms);
 
  private:
-  [[nodiscard]] std::string make_state() const;
+  struct State {
+    std::string json;
+    std::chrono::steady_clock::time_point made_at;
+  };
+  [[nodiscard]] std::string make_state(bool shows_names) const;
 
   const NodeView view_;
   History history_;
   std::mutex search_mutex_;
   TokenBucket searches_;  // guarded by search_mutex_
   std::mutex mutex_;
-  std::string state_;                                // guarded by mutex_
-  std::chrono::steady_clock::time_point made_at_{};  // guarded by mutex_
+  std::array<State, 2> states_;  // without and with names; guarded by mutex_
 };
 
 }  // namespace driftlock

@@ -3,9 +3,10 @@
 #include <prometheus/text_serializer.h>
 
 #include <charconv>
+#include <nlohmann/json.hpp>
 
+#include "hw/http/http_server.hpp"
 #include "src/node/admin/health.hpp"
-#include "src/node/web/http_server.hpp"
 #include "src/node/web/metrics.hpp"
 #include "src/node/web/status_page.hpp"
 
@@ -45,7 +46,7 @@ std::int64_t number_of(const HttpServer::Request& request, const char* name) {
 struct WebServer::Server {
   explicit Server(const NodeView& view) : node(view), page(view) {}
 
-  HttpServer::Answer answer(const HttpServer::Request& request) {
+  HttpServer::Answer answer(bool shows_names, const HttpServer::Request& request) {
     const std::string& path = request.path;
     if (path.ends_with("/livez") || path.ends_with("/healthz")) return {"alive\n"};
     if (path.ends_with("/readyz")) {
@@ -56,6 +57,8 @@ struct WebServer::Server {
               .status = 503};
     }
     if (path.ends_with("/api/search")) {
+      if (!shows_names)
+        return {R"({"error":")" + std::string(kNamesAreHidden) + R"("})", "application/json"};
       std::string found = page.search_json(request.parameter("q"), request.parameter("namespace"),
                                            number_of(request, "from"), number_of(request, "to"));
       if (found.empty()) return {.body = "too many searches at once\n", .status = 429};
@@ -65,7 +68,7 @@ struct WebServer::Server {
       return {prometheus::TextSerializer().Serialize(collect_metrics(node)),
               "text/plain; version=0.0.4; charset=utf-8"};
     }
-    if (path.ends_with("/api/state")) return {page.state_json(), "application/json"};
+    if (path.ends_with("/api/state")) return {page.state_json(shows_names), "application/json"};
     if (path.ends_with("/api/history"))
       return {page.history_json(number_of(request, "since")), "application/json"};
     const PageFile* file = file_at(path);
@@ -75,7 +78,7 @@ struct WebServer::Server {
                   "/api/search\n",
               .status = 404};
     }
-    return {file->path == "/" ? with_base(file->bytes, request.header("X-Forwarded-Prefix"))
+    return {file->path == "/" ? with_base(file->bytes, request.forwarded_prefix)
                               : std::string(file->bytes),
             std::string(file->content_type)};
   }
@@ -94,13 +97,22 @@ void WebServer::turn() {
   server_->page.turn();
 }
 
+nlohmann::json WebServer::answer_operator(const nlohmann::json& question) {
+  const HttpServer::Answer answer =
+      server_->answer(true, {.path = question.value("path", "/"),
+                             .parameters = question.value("parameters", HttpServer::Parameters())});
+  return {{"status", answer.status}, {"content_type", answer.content_type}, {"body", answer.body}};
+}
+
 Result<std::unique_ptr<WebServer>> WebServer::serve(const std::string& address,
                                                     const NodeView& view) {
+  auto server = std::make_unique<Server>(view);
+  if (address.empty()) return std::unique_ptr<WebServer>(new WebServer(std::move(server), ""));
   HostPort where;
   DRIFTLOCK_ASSERT(parse_host_port(address, where));  // the table saw to it
-  auto server = std::make_unique<Server>(view);
-  server->http = HttpServer::listen(parse_addresses(where.host).front().with_port(where.port),
-                                    std::bind_front(&Server::answer, server.get()));
+  server->http = HttpServer::listen(
+      parse_addresses(where.host).front().with_port(where.port),
+      std::bind_front(&Server::answer, server.get(), view.options.metrics.show_locks));
   if (!server->http) {
     return Error{"metrics.address: cannot serve on " + address + " (is another program there?)"};
   }

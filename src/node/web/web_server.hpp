@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "src/base/result.hpp"
@@ -13,7 +14,8 @@ namespace driftlock {
 
 class WebServer {
  public:
-  // Serves from the moment it returns until it is destroyed. `address`: host:port, port 0 is any.
+  // Serves from the moment it returns until it is destroyed. `address`: host:port, port 0 is any;
+  // if it is empty, only operators are answered.
   [[nodiscard]] static Result<std::unique_ptr<WebServer>> serve(const std::string& address,
                                                                 const NodeView& view);
   ~WebServer();
@@ -22,6 +24,9 @@ class WebServer {
 
   // Samples the figures for the page's plots. Call it several times a second.
   void turn();
+  // The admin command `page`: what a GET of `path` with `parameters` gives, with all names.
+  [[nodiscard]] nlohmann::json answer_operator(const nlohmann::json& question);
+  // Empty without an address.
   [[nodiscard]] const std::string& metrics_url() const { return metrics_url_; }
 
  private:

@@ -142,6 +142,21 @@ def case_history_stays_flat(service):
     assert "NOSPACE" not in service.etcdctl("alarm", "list")
 
 
+def case_history_of_other_users_stays(service):
+    """The nodes' own limit is about 1,000 revisions at this quota, which those fill to less than half."""
+    def has_first_revision():
+        return "first" in run(["etcdctl", "--endpoints", service.etcd_url, "get", key, "--rev=2"], check=False)
+    for number, key in enumerate(["/app", "registry", "/driftlock/other/key"]):
+        service.start_etcd("--quota-backend-bytes", "4000000", data=f"etcd{number}")
+        for value in "first", "second":
+            service.etcdctl("put", key, value)
+        service.start(number + 1, cluster__grace_ms=0, cluster__renew_ms=5)
+        until("1,500 revisions", lambda: time.sleep(1) or service.etcd_status()[0] > 1500, timeout_s=120)
+        assert has_first_revision() != key.startswith("/driftlock/"), key
+        service.kill(number + 1)
+        service.etcd.stop()
+
+
 def case_filled_by_others(service):
     service.start_etcd("--quota-backend-bytes", "1000000")
     put = ["etcdctl", "--endpoints", service.etcd_url, "put", "other", "x" * 20_000]

@@ -28,7 +28,7 @@ def causes(service, number):
 def case_any_node_answers(service):
     service.write("keys", key_entry(name="backup"))
     service.start_etcd()
-    service.three_nodes(cluster__encrypt=True, cluster__ownership_ms=2000)
+    service.three_nodes(cluster__ownership_ms=2000)
     client = service.client(term=30)
     far = name_at(service, 3)
     names = sorted([far, "long" * 256, *(f"job/{i}" for i in range(400))])
@@ -106,8 +106,8 @@ def case_one_judgement_of_health(service):
 
 def case_gossip_is_encrypted_node_by_node(service):
     service.start_etcd()
-    service.start(1, cluster__encrypt=True)
-    service.start(2, gossip__address="127.0.0.2:4781")
+    service.start(1)
+    service.start(2, cluster__encrypt=False, gossip__address="127.0.0.2:4781")
     for number in service.nodes:
         until("both clocks are heard", lambda at=number: service.ask(at, "cluster", "--clocks")["voters"] == 2)
     seen = {1: [], 2: []}

@@ -98,7 +98,9 @@ def case_bad_wishes_write_nothing(service):
     assert (written["clock"]["phc_device"], written["cluster"]["peer_port"]) == ("/dev/ptp3", 4779), written
     second = tomllib.loads((service.folder / "made/node2/driftlockd.toml").read_text())["clock"]
     assert second["phc_interface"] == "eth0" and "phc_device" not in second and "phc_interface" not in written["clock"]
-    assert written["cluster"]["encrypt"] and "encrypt = true" in (service.folder / "made/client/client.key").read_text()
+    assert written["cluster"].get("encrypt", True)
+    assert "encrypt = true" in (service.folder / "made/client/client.key").read_text()
+    assert tomllib.loads((service.folder / "made/node1/keys.toml").read_text())["client"][0]["write"] == "0"
     key = (service.folder / "made/node1/cluster.key").read_text()
     assert "not empty" in init(service, "10.0.0.1", check=False)
     assert [each.read_text() for each in service.folder.glob("made*/node1/cluster.key")] == [key]

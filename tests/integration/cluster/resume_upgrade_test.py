@@ -26,7 +26,7 @@ def case_client_needs_a_newer_node(service):
 
 def case_old_owner_keeps_the_lock_taken(service):
     service.start_etcd()
-    service.three_nodes()
+    service.three_nodes(cluster__encrypt=False)  # the old release cannot read encrypted records
     with service.client(term=1, resume_within=600).lock("job", wait=30) as lock:
         time.sleep(1)  # its record is stored
         current = service.site(1).driftlockd

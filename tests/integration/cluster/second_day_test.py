@@ -164,7 +164,7 @@ def case_keys(service):
         service.write("keys", key_entry(key=NEXT_KEY, former_key=KEY))
         assert sessions("of_former_keys") > 0
         service.write("client", key_entry(key=NEXT_KEY, encrypt=True))
-        roll(service, cluster__encrypt=True)
+        roll(service)
         assert sessions("of_former_keys") == sessions("in_clear") == 0
         service.write("keys", key_entry(key=NEXT_KEY, encrypt=True))
         assert sessions("ended") == 0

@@ -19,6 +19,7 @@ from netns import Talker, add_address, run
 from python_holder import HOLDER, LOCKS, PACKAGE, check
 
 PROGRAMS = "src/node/driftlockd", "tests/integration/cluster_storm"
+WITHOUT_ENCRYPTION = ("80076e9",)
 WITHOUT_INQUIRIES = "80076e9", "ae50181"  # their nodes answer no question of a peer
 # Their Python client believes a node with an older slot map that redirects it to the dead owner: see docs/releases.md.
 WITH_STALE_REDIRECTS = "80076e9", "ae50181"
@@ -41,6 +42,8 @@ def restart_as(cluster, number, driftlockd, with_ipv6):
     if with_ipv6:
         add_address(cluster.namespaces[number - 1], cluster.links[number, CLIENT_NET].left, f"fd00:77::{number}/64")
         cluster.settings = {"port.address": f"{address(CLIENT_NET, number)},fd00:77::{number}", "gossip.address": ""}
+        if cluster.arguments.release in WITHOUT_ENCRYPTION:
+            cluster.settings["cluster.encrypt"] = "false"
     cluster.start_node(number)
     cluster.wait_balanced(range(1, NODES + 1))
 

@@ -75,7 +75,8 @@ def case_values_leave_etcd_room_for_a_failover(service):
 def case_many_locks_are_released_by_force(service):
     service.start_etcd()
     service.three_nodes()
-    service.write("team", subprocess.check_output(service.command_line(1, "key", "add", "team"), text=True))
+    service.write("team", subprocess.check_output(service.command_line(1, "key", "add", "team", "--write", "*"),
+                                                  text=True))
     own, team = service.client(SERVERS), service.client(SERVERS, key="team")
     doomed = {f"deploy/{number}" for number in range(20)} | {"deploy/" + "long" * 100}
     for name in doomed | {"other"}:

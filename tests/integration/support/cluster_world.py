@@ -118,7 +118,7 @@ class Cluster:
         open(f"{self.folder}/n{number}/new", "wb").close()
         site = self.sites[number] = Site(self.folder, self.namespaces[number - 1], self.arguments.driftlockd,
                                          self.arguments.driftlock, name=f"n{number}")
-        del site.settings["node.new_service"]  # the first release does not know it
+        del site.settings["node.new_service"], site.settings["metrics.show_locks"]  # the first release knows neither
         site.configure()
         options = [word for name, value in settings.items() for word in ("--set", f"{name}={value}")]
         self.nodes[number] = site.daemon(*options, environment=self.environment(number))

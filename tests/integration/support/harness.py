@@ -44,7 +44,7 @@ class Site:
         self.settings = {
             "node.name": name or "test-node", "node.new_service": True,
             "node.state_directory": self.folder / (name or "state"), "auth.keys_file": self.keys,
-            "metrics.address": "127.0.0.1:9478", "admin.socket": self.admin_socket}
+            "metrics.address": "127.0.0.1:9478", "metrics.show_locks": True, "admin.socket": self.admin_socket}
         self.configure()
 
     @classmethod

@@ -91,6 +91,24 @@ TEST(NodeRecord, EarlierVersionsReadTheStandingAsTheLease) {
             120);
 }
 
+TEST(NodeRecord, SaysWhetherItsNodeSealsKeptLocks) {
+  for (const bool seals : {false, true}) {
+    const cluster::NodeRecord record{
+        .id = 3, .name = "n", .keeps_locks = true, .seals_kept = seals};
+    EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value(), record);
+  }
+}
+
+TEST(SlotMap, StaysSealed) {
+  const cluster::SlotMap plain{.version = 1, .slots = {}, .has_kept = true};
+  cluster::SlotMap sealed{.version = 2, .slots = {}, .has_kept = true, .is_sealed = true};
+  EXPECT_TRUE(cluster::encode(plain).starts_with("DLM2"));
+  EXPECT_TRUE(cluster::encode(sealed).starts_with("DLM3"));
+  EXPECT_EQ(cluster::decode_slot_map(cluster::encode(sealed)).value(), sealed);
+  EXPECT_TRUE(cluster::may_follow(sealed, plain));
+  EXPECT_FALSE(cluster::may_follow({.version = 3, .slots = {}, .has_kept = true}, sealed));
+}
+
 TEST(NodeRecord, OfFormat13HasNoRoster) {
   cluster::NodeRecord record{
       .id = 3, .name = "n", .keeps_locks = true, .written_ns = 1, .tokens_end = 2};

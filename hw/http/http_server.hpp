@@ -5,24 +5,25 @@
 
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
 
 #include "hw/os/socket_address.hpp"
 
-struct MHD_Connection;
 struct MHD_Daemon;
 
 namespace driftlock {
 
 class HttpServer {
  public:
+  using Parameters = std::map<std::string, std::string>;
   struct Request {
     std::string path;
-    MHD_Connection* connection = nullptr;
+    Parameters parameters;
+    std::string forwarded_prefix{};  // the header X-Forwarded-Prefix
     // Empty if there is none.
-    [[nodiscard]] std::string header(const char* name) const;
     [[nodiscard]] std::string parameter(const char* name) const;
   };
   struct Answer {
@@ -32,7 +33,8 @@ class HttpServer {
   };
   using Handler = std::function<Answer(const Request&)>;
 
-  // Null if the address cannot be bound.
+  [[nodiscard]] static bool is_installed();
+  // Requires is_installed(). Null if the address cannot be bound.
   [[nodiscard]] static std::unique_ptr<HttpServer> listen(const SocketAddress& address,
                                                           Handler handler);
   ~HttpServer();

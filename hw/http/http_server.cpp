@@ -1,4 +1,4 @@
-#include "src/node/web/http_server.hpp"
+#include "hw/http/http_server.hpp"
 
 #include <microhttpd.h>
 #include <sys/resource.h>
@@ -8,11 +8,34 @@
 #include <string_view>
 #include <utility>
 
+#include "hw/os/lazy_library.hpp"
+
 namespace driftlock {
 namespace {
 
 constexpr unsigned kThreads = 2;
 constexpr unsigned kIdleS = 5;
+
+constexpr const char* kSoname = "libmicrohttpd.so.12";
+
+struct Microhttpd : LazyLibrary {
+  Microhttpd() : LazyLibrary(kSoname) {}
+  DRIFTLOCK_LAZY_SYMBOL(MHD_add_response_header);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_create_response_from_buffer);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_destroy_response);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_get_connection_info);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_get_connection_values);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_get_daemon_info);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_lookup_connection_value);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_queue_response);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_start_daemon);
+  DRIFTLOCK_LAZY_SYMBOL(MHD_stop_daemon);
+};
+
+const Microhttpd& library() {
+  static const Microhttpd kLibrary;
+  return kLibrary;
+}
 
 unsigned connections_allowed() {
   rlimit files{};
@@ -21,27 +44,37 @@ unsigned connections_allowed() {
 }
 
 int descriptor_of(MHD_Connection* connection) {
-  return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+  return library()
+      .MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+      ->connect_fd;
 }
 
-std::string value_of(MHD_Connection* connection, MHD_ValueKind kind, const char* name) {
-  const char* value = MHD_lookup_connection_value(connection, kind, name);
-  return value != nullptr ? value : "";
+HttpServer::Request request_of(MHD_Connection* connection, const char* path) {
+  const char* const prefix =
+      library().MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "X-Forwarded-Prefix");
+  HttpServer::Request request{path, {}, prefix != nullptr ? prefix : ""};
+  const auto add = [](void* parameters, MHD_ValueKind /*kind*/, const char* name,
+                      const char* value) {
+    static_cast<HttpServer::Parameters*>(parameters)->emplace(name, value != nullptr ? value : "");
+    return MHD_YES;
+  };
+  library().MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, add, &request.parameters);
+  return request;
 }
 
 MHD_Result respond(MHD_Connection* connection, HttpServer::Answer answer) {
-  MHD_Response* response = MHD_create_response_from_buffer(answer.body.size(), answer.body.data(),
-                                                           MHD_RESPMEM_MUST_COPY);
+  MHD_Response* response = library().MHD_create_response_from_buffer(
+      answer.body.size(), answer.body.data(), MHD_RESPMEM_MUST_COPY);
   if (response == nullptr) return MHD_NO;
-  MHD_add_response_header(response, "Content-Type", answer.content_type.c_str());
+  library().MHD_add_response_header(response, "Content-Type", answer.content_type.c_str());
   // A page loads nothing from elsewhere, and nobody frames it.
-  MHD_add_response_header(response, "Content-Security-Policy",
-                          "default-src 'self'; frame-ancestors 'none'");
-  MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
-  MHD_add_response_header(response, "Referrer-Policy", "no-referrer");
-  MHD_add_response_header(response, "Cache-Control", "no-store");
-  const MHD_Result queued = MHD_queue_response(connection, answer.status, response);
-  MHD_destroy_response(response);
+  library().MHD_add_response_header(response, "Content-Security-Policy",
+                                    "default-src 'self'; frame-ancestors 'none'");
+  library().MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+  library().MHD_add_response_header(response, "Referrer-Policy", "no-referrer");
+  library().MHD_add_response_header(response, "Cache-Control", "no-store");
+  const MHD_Result queued = library().MHD_queue_response(connection, answer.status, response);
+  library().MHD_destroy_response(response);
   return queued;
 }
 
@@ -73,7 +106,7 @@ struct HttpServer::Callbacks {
     }
     if (body != nullptr) return MHD_NO;
     if (std::exchange(*context, user) != nullptr)
-      return respond(connection, server.handler_({path, connection}));
+      return respond(connection, server.handler_(request_of(connection, path)));
     const std::lock_guard held(server.mutex_);
     if (server.connections_.remove(descriptor_of(connection)) != 0)
       server.connections_.push_back(descriptor_of(connection));
@@ -81,19 +114,20 @@ struct HttpServer::Callbacks {
   }
 };
 
-std::string HttpServer::Request::header(const char* name) const {
-  return value_of(connection, MHD_HEADER_KIND, name);
+std::string HttpServer::Request::parameter(const char* name) const {
+  const auto found = parameters.find(name);
+  return found != parameters.end() ? found->second : "";
 }
 
-std::string HttpServer::Request::parameter(const char* name) const {
-  return value_of(connection, MHD_GET_ARGUMENT_KIND, name);
+bool HttpServer::is_installed() {
+  return LazyLibrary(kSoname).is_loaded();
 }
 
 HttpServer::HttpServer(Handler handler)
     : handler_(std::move(handler)), connections_max_(connections_allowed()) {}
 
 HttpServer::~HttpServer() {
-  if (daemon_ != nullptr) MHD_stop_daemon(daemon_);
+  if (daemon_ != nullptr) library().MHD_stop_daemon(daemon_);
 }
 
 std::unique_ptr<HttpServer> HttpServer::listen(const SocketAddress& address, Handler handler) {
@@ -101,7 +135,7 @@ std::unique_ptr<HttpServer> HttpServer::listen(const SocketAddress& address, Han
   const unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
                          (address.is_ipv6() ? MHD_USE_DUAL_STACK : MHD_NO_FLAG);
   // libmicrohttpd's limit leaves room for connections that are being closed.
-  server->daemon_ = MHD_start_daemon(
+  server->daemon_ = library().MHD_start_daemon(
       flags, 0, nullptr, nullptr, Callbacks::request, server.get(), MHD_OPTION_SOCK_ADDR,
       address.data(), MHD_OPTION_THREAD_POOL_SIZE, kThreads, MHD_OPTION_CONNECTION_LIMIT,
       2 * server->connections_max_, MHD_OPTION_CONNECTION_TIMEOUT, kIdleS,
@@ -110,7 +144,7 @@ std::unique_ptr<HttpServer> HttpServer::listen(const SocketAddress& address, Han
 }
 
 std::uint16_t HttpServer::port() const {
-  return MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port;
+  return library().MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port;
 }
 
 }  // namespace driftlock
