@@ -4,7 +4,7 @@ CONTROL = "src/job/job_control.cpp"
 
 JOB_MUTATIONS = [
     ("grace-outlasts-lease", "a job gets its whole grace, although its lease ends", [
-        (CONTROL, "if (is_ending() && host_.lease().left", "if (!MUTANT && is_ending() && host_.lease().left")]),
+        (CONTROL, "if (is_ending() && !may_resume", "if (!MUTANT && is_ending() && !may_resume")]),
     ("freeze-unconfirmed", "a job counts as frozen before the kernel has confirmed that", [
         (CONTROL, "return freeze == Freeze::kWorksOn &&", "return !MUTANT && freeze == Freeze::kWorksOn &&")]),
     ("lost-job-stays-frozen", "a job that has lost its lock is left frozen", [
