@@ -13,15 +13,14 @@ constexpr int kSlowestUptime = 1000;                  // the uptime may run slow
 // A reboot prolongs each lock by the file's age, so the file is kept young.
 constexpr Duration kRewrittenAfter{60 * kSecond};
 
-// Errs towards a later end. After a reboot, only the new uptime has certainly passed. But that may
-// be another machine's, so it shortens no lock.
+// Errs towards a later end. In another boot no time has certainly passed, since even the uptime may
+// be that of a machine that ran before.
 Duration steps_since(const KeptContent& file, const ClockNow& now, const Uptime& uptime) {
   if (uptime.boot == 0 || file.written.boot == 0) return {};
-  const bool has_rebooted = uptime.boot != file.written.boot;
-  const Duration passed(uptime.up_ns - (has_rebooted ? 0 : file.written.up_ns));
-  const Duration steps = now.tai(now.latest()) -
-                         (TaiInstant{file.written_tai_ns} + (passed - passed / kSlowestUptime));
-  return has_rebooted ? std::max(steps, Duration::zero()) : steps;
+  const Duration by_clock = now.tai(now.latest()) - TaiInstant{file.written_tai_ns};
+  if (uptime.boot != file.written.boot) return std::max(by_clock, Duration::zero());
+  const Duration passed = UpInstant{uptime.up_ns} - UpInstant{file.written.up_ns};
+  return by_clock - (passed - passed / kSlowestUptime);
 }
 
 StoredHold later_by(const std::string& record, Duration by) {

@@ -98,15 +98,14 @@ TEST_F(LocalStoreTest, NoStepOfTheClockChangesTheTimeThatIsLeft) {
   EXPECT_EQ(ends_found(at(3710), later), std::vector<Nanoseconds>{4100});
   EXPECT_EQ(ends_found(at(3710, 3600), later), std::vector<Nanoseconds>{500});
   write(at(1110, 1000), 20);
-  EXPECT_EQ(ends_found(at(1111), {2, kSecond}), std::vector<Nanoseconds>{1500}) << "after a reboot";
+  EXPECT_EQ(ends_found(at(1120), {2, kSecond}), std::vector<Nanoseconds>{1510}) << "after a reboot";
 }
 
-TEST_F(LocalStoreTest, AfterARebootOnlyTheUptimeCounts) {
+TEST_F(LocalStoreTest, InAnotherBootTheWholeRemainderIsLeft) {
   put(kept(1, 500));
   write(at(100), 10);
-  EXPECT_EQ(ends_found(at(3730), {2, 20 * kSecond}), std::vector<Nanoseconds>{4110});
-  EXPECT_EQ(ends_found(at(130), {2, 9000 * kSecond}), std::vector<Nanoseconds>{500})
-      << "the disk has moved to a running machine";
+  for (const Nanoseconds up_ns : {20 * kSecond, 9000 * kSecond})
+    EXPECT_EQ(ends_found(at(3730), {2, up_ns}), std::vector<Nanoseconds>{4130});
 }
 
 }  // namespace local_store_test
