@@ -1,6 +1,7 @@
 // `driftlock force-release`: `take-back`, and then the release of what stays kept. With --now it
 // does not wait for the holders, and so breaks mutual exclusion. It refuses a name that fits
 // several held locks, and says whose lock it took. It takes many locks only with --yes.
+#include <deque>
 #include <nlohmann/json.hpp>
 #include <vector>
 
@@ -26,6 +27,7 @@ struct ForceReleaseSettings : HoldersFilter {
   Nanoseconds grace_ns = kUsualGraceNs;
 };
 
+constexpr const char* kListIsCut = "the list was cut";
 // An order with this token releases nothing. Its refusal says what the node knows of the lock.
 constexpr std::uint64_t kNobodysToken = INT64_MAX;
 
@@ -79,23 +81,47 @@ std::string nothing_fits(const HoldersFilter& filter) {
   return words;
 }
 
-// Tells all holders first, so that they stop side by side. Marks the holds that have ended by that.
+HeldLockName lock_of(const json& hold) {
+  HeldLockName lock{hold["namespace"], hold["key"]};
+  lock.tokens = {hold["token"].get<std::uint64_t>()};
+  return lock;
+}
+
+// Returns once that hold's holder has stopped, and marks the hold unless it stays kept.
+int await_holder(const ForceReleaseSettings& settings, json& hold, const Report& report) {
+  const TakenBack taken = take_back(settings, lock_of(hold), settings.grace_ns, report);
+  if (taken.kept.empty()) hold["stopped"] = true;
+  return taken.exit_code;
+}
+
+// The holders stop side by side. A node follows only a limited number of orders, so after a refusal
+// the command waits for the oldest order, and tries again.
 int stop_holders(const ForceReleaseSettings& settings, json& result, const Report& report) {
-  std::vector<std::pair<json*, HeldLockName>> working;
+  std::deque<json*> ordered;
+  const auto await_oldest = [&] {
+    json& oldest = *ordered.front();
+    ordered.pop_front();
+    return await_holder(settings, oldest, report);
+  };
+  const bool is_complete = !result.contains("incomplete") || result["incomplete"] == kListIsCut;
   for (json& hold : result["holds"]) {
-    if (hold.contains("only_kept") && !result.contains("incomplete")) continue;
-    HeldLockName lock{hold["namespace"], hold["key"]};
-    lock.tokens = {hold["token"].get<std::uint64_t>()};
-    const AdminAnswer begun = order_take_back(settings, lock, lock.tokens[0], settings.grace_ns);
+    if (hold.contains("only_kept") && is_complete) continue;
+    const auto order = [&] {
+      return order_take_back(settings, lock_of(hold), hold["token"], settings.grace_ns);
+    };
+    AdminAnswer begun = order();
+    while (begun.reason() == "not_held" && !ordered.empty() &&
+           has_holder(settings, lock_of(hold))) {
+      if (const int code = await_oldest(); code != kExitOk) return code;
+      begun = order();
+    }
     if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
       return begun.fail(report);
     if (begun.ok()) result["done_at"] = member(begun.value(), "done_at");
-    working.emplace_back(&hold, std::move(lock));
+    ordered.push_back(&hold);
   }
-  for (const auto& [hold, lock] : working) {
-    const TakenBack taken = take_back(settings, lock, settings.grace_ns, report);
-    if (taken.exit_code != kExitOk) return taken.exit_code;
-    if (taken.kept.empty()) (*hold)["stopped"] = true;
+  while (!ordered.empty()) {
+    if (const int code = await_oldest(); code != kExitOk) return code;
   }
   return kExitOk;
 }
@@ -148,7 +174,7 @@ int release_many(ForceReleaseSettings settings, const Report& report) {
                            lock_label(hold));
   }
   json result{{"holds", holds}, {"released", 0}};
-  if (member(answer.value(), "truncated") == true) result["incomplete"] = "the list was cut";
+  if (member(answer.value(), "truncated") == true) result["incomplete"] = kListIsCut;
   if (answer.value().contains("incomplete")) result["incomplete"] = answer.value()["incomplete"];
   if (holds.empty())
     return report.fail(kExitRefused, "not_held", with_unknown(result, "", nothing_fits(settings)));

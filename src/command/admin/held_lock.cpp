@@ -44,13 +44,23 @@ int refuse_ambiguous(const SearchSettings& settings, const std::vector<HeldLockN
 
 }  // namespace
 
+AdminAnswer ask_all_holders(const Settings& settings, json question) {
+  constexpr int kLimitMax = 100'000;
+  for (int limit = 100; limit <= kLimitMax; limit *= 10) {
+    question["limit"] = limit;
+    AdminAnswer answer = ask_admin(settings, question);
+    if (!answer.ok() || member(answer.value(), "truncated") != true) return answer;
+  }
+  return {Error{"the lock has more holders than a node can list"}, kExitRefused, "too_many"};
+}
+
 FoundLock find_held_lock(const SearchSettings& settings, std::uint64_t token,
                          const Report& report) {
   if (const Status checked = check_lock_name(settings.key); !checked.ok())
     return {{}, report.fail(kExitUsage, "usage", checked.error().message)};
   std::vector<HeldLockName> found;
   for (const SearchSettings& each : readings_of(settings)) {
-    const AdminAnswer answer = ask_admin(settings, question_for("holders", each));
+    const AdminAnswer answer = ask_all_holders(settings, question_for("holders", each));
     if (!answer.ok()) return {{}, answer.fail(report)};
     add_held(each, token, answer.value(), found);
   }

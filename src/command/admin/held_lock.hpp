@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "src/base/printable.hpp"
+#include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/report.hpp"
 
@@ -28,6 +29,9 @@ struct FoundLock {
   std::optional<HeldLockName> lock;  // it may have no holder
   int exit_code = 0;                 // without a lock; the error has been reported
 };
+
+// A `holders` question about one name, asked again with a higher limit until all holders fit.
+[[nodiscard]] AdminAnswer ask_all_holders(const Settings& settings, nlohmann::json question);
 
 // Refuses a name that fits several held locks. `token`: of the holder meant; 0: all.
 [[nodiscard]] FoundLock find_held_lock(const SearchSettings& settings, std::uint64_t token,

@@ -22,6 +22,13 @@ struct TakeBackSettings : SearchSettings {
   Nanoseconds grace_ns = kUsualGraceNs;
 };
 
+AdminAnswer ask_about_holders(const Settings& settings, const HeldLockName& lock) {
+  return ask_all_holders(settings, {{"command", "holders"},
+                                    {"scope", "cluster"},
+                                    {"namespace", lock.namespace_id},
+                                    {"key", lock.key}});
+}
+
 // The holders that still have one of the lock's tokens.
 std::vector<json> holders_left(const HeldLockName& lock, const json& answer) {
   std::vector<json> left;
@@ -89,6 +96,11 @@ bool is_only_kept(const json& holder) {
          holder["kept_until_ns"] == member(holder, "lease_end_ns");
 }
 
+bool has_holder(const Settings& settings, const HeldLockName& lock) {
+  const AdminAnswer answer = ask_about_holders(settings, lock);
+  return answer.ok() && !std::ranges::all_of(holders_left(lock, answer.value()), is_only_kept);
+}
+
 AdminAnswer order_take_back(const Settings& settings, const HeldLockName& lock, std::uint64_t token,
                             Nanoseconds grace_ns) {
   return ask_admin(settings, {{"command", "take_back"},
@@ -103,16 +115,12 @@ AdminAnswer order_take_back(const Settings& settings, const HeldLockName& lock, 
 // While the answer is incomplete, a kept lock may have a holder that has not reclaimed it yet.
 TakenBack take_back(const Settings& settings, const HeldLockName& lock, Nanoseconds grace_ns,
                     const Report& report) {
-  const json question{{"command", "holders"},
-                      {"scope", "cluster"},
-                      {"namespace", lock.namespace_id},
-                      {"key", lock.key}};
   using Clock = std::chrono::steady_clock;
   std::map<std::uint64_t, json> ordered_at;  // by token
   TakenBack taken;
   auto answered_at = Clock::now();
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
-    const AdminAnswer answer = ask_admin(settings, question);
+    const AdminAnswer answer = ask_about_holders(settings, lock);
     if (!answer.ok() && Clock::now() < answered_at + kOutagePatience) continue;
     if (!answer.ok()) {
       report.note(lock.name() + " may still be held: repeat the command when the node is back");

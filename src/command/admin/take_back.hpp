@@ -16,6 +16,9 @@ void add_grace_option(CommandSyntax& line, Nanoseconds& grace_ns);
 // Whether an entry of `holders` is a kept lock that no session holds.
 [[nodiscard]] bool is_only_kept(const nlohmann::json& holder);
 
+// Whether a node lists a session that holds one of the lock's tokens.
+[[nodiscard]] bool has_holder(const Settings& settings, const HeldLockName& lock);
+
 [[nodiscard]] AdminAnswer order_take_back(const Settings& settings, const HeldLockName& lock,
                                           std::uint64_t token, Nanoseconds grace_ns);
 

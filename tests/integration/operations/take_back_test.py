@@ -93,6 +93,18 @@ def case_force_release_waits_for_the_lease_of_a_silent_holder(service):
         service.ask(1, "run", "job", "--wait", "30s", "--", "true")
 
 
+def case_force_release_reaches_more_holds_than_a_node_lists_or_follows(service):
+    service.start(lease__term_default_ms=1000, limits__sessions_max=100)
+    client = service.client()
+    held = [client.lock(f"many/{i}") for i in range(1500)]
+    assert service.ask(1, "force-release", "--prefix", "many/", "--yes", "--grace", "1s")["released"] == len(held)
+    assert not any(lock.still_held() for lock in held) and not service.ask(1, "holders")["locks"]
+    for _ in range(450):
+        with client.lock("read", mode="shared") as lock:
+            lock.keep(3600)
+    assert service.ask(1, "force-release", "read")["released"] == 450 and not service.ask(1, "holders")["locks"]
+
+
 def case_force_release_now_does_not_wait(service):
     service.start(lease__term_max_ms=3_600_000)
     silent_holder(service, "1h")
