@@ -287,11 +287,14 @@ foreach name, folder : {'client_clock': 'clocks', 'cluster_locks': 'cluster', 'c
                         'grandmasters': 'clocks', 'set_clocks': 'clocks',
                         'history': 'cluster', 'incident': 'cluster', 'init': 'cluster',
                         'trust': 'security', 'privacy': 'security', 'findings': 'prediction',
-                        'detached': 'command', 'job_safety': 'command', 'descendants': 'command'}
+                        'detached': 'command', 'job_safety': 'command'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
     env: {'SCALE_C': scale_c.full_path(), 'SLOW_LOG': slow_log.full_path()},
     depends: [scale_c, slow_log], kwargs: long_test, timeout: 600)
 endforeach
+# Another test's daemon could pass for a holder's orphan.
+test('descendants', python, args: [files('command/descendants_test.py'), driftlockd, driftlock_exe],
+  suite: 'integration', kwargs: alone, timeout: 600)
 test('kept_thousand', python, env: {'DRIFTLOCK_LIBRARY': 'none', 'KEPT': '1000'}, suite: 'scale', timeout: 600,
   args: [files('restart/kept_test.py'), driftlockd, driftlock_exe, 'all_survive_a_power_cut'])
 

@@ -76,10 +76,15 @@ bool Descendants::may_be_orphan(const ProcessStatus& process, bool is_new) const
   if (process.session == parent.session && (process.group == parent.group || !has_group_of_client))
     return is_new && has_session_of_client && parent.pid == init_ && !has_searched_;
   if (has_group_of_client) return true;
-  // It has a process group or a session of its own, as a daemon has.
+  // It has a process group or a session of its own, as a daemon has. A session's living leader has
+  // started all of it.
+  const bool has_other_leader = !has_session_of_client && process.session != process.pid &&
+                                !known_.contains(process.session) && status_of(process.session);
+  if (has_other_leader) return false;
   if (parent.pid == init_) return true;
-  return is_new && parent.session != client_.session &&
-         std::ranges::contains(ancestors_, parent.pid);
+  // Another ancestor starts sessions too, but none in a control group that it has given away.
+  return is_new && std::ranges::contains(ancestors_, parent.pid) &&
+         control_groups_of(parent.pid) != control_groups_;
 }
 
 void Descendants::add_orphans(const ProcessTable& table) {

@@ -27,8 +27,8 @@ WAYS = {
 }
 
 
-def start_holder(service: Service) -> Talker:
-    holder = service.own(Talker([sys.executable, "-c", HOLDER, service.folder / "client"], None,
+def start_holder(service: Service, *before: str) -> Talker:
+    holder = service.own(Talker([*before, sys.executable, "-c", HOLDER, service.folder / "client"], None,
                                 {"PYTHONPATH": str(pathlib.Path(driftlock.__file__).parents[1])}))
     holder.wait_for("holds", timeout_s=90)
     return holder
@@ -59,14 +59,16 @@ def case_the_lock_waits_for_each_kind_of_descendant(service: Service) -> None:
 
 def case_other_processes_do_not_count(service: Service) -> None:
     start(service)
-    holder = start_holder(service)
-    holder.say("subprocess.run(['true']); print('waited', flush=True)")
-    holder.wait_for("waited")
-    service.spawn(["sleep", "3000"])
-    time.sleep(2.5)
-    service.spawn(["sleep", "3000"])
-    holder.send_signal(signal.SIGKILL)
-    service.ask(1, "run", "job", "--wait", "60s", "--", "true")
+    for before in [], ["setsid"]:
+        holder = start_holder(service, *before)
+        holder.say("subprocess.run(['true']); print('waited', flush=True)")
+        holder.wait_for("waited")
+        service.spawn(["sleep", "3000"])
+        time.sleep(2.5)
+        service.spawn(["sleep", "3000"])
+        service.spawn(["setsid", "sh", "-c", "echo leads a session; exec sleep 3000"]).wait_for("leads")
+        holder.send_signal(signal.SIGKILL)
+        service.ask(1, "run", "job", "--wait", "60s", "--", "true")
 
 
 def case_a_holder_that_the_agent_cannot_see_keeps_its_lease(service: Service) -> None:
