@@ -10,15 +10,17 @@ namespace {
 
 constexpr std::uint64_t kOutdatedBytesMin = 1 << 16;  // that are worth writing the whole file
 constexpr int kSlowestUptime = 1000;                  // the uptime may run slow by 1 part in 1,000
-// A restart prolongs each lock by that part of the file's age, so the file is kept young.
-constexpr Duration kRewrittenAfter{600 * kSecond};
+// A reboot prolongs each lock by the file's age, so the file is kept young.
+constexpr Duration kRewrittenAfter{60 * kSecond};
 
-// Errs towards a later end.
+// Errs towards a later end. In another boot no time has certainly passed, since even the uptime may
+// be that of a machine that ran before.
 Duration steps_since(const KeptContent& file, const ClockNow& now, const Uptime& uptime) {
-  if (uptime.boot == 0 || uptime.boot != file.written.boot) return {};
+  if (uptime.boot == 0 || file.written.boot == 0) return {};
+  const Duration by_clock = now.tai(now.latest()) - TaiInstant{file.written_tai_ns};
+  if (uptime.boot != file.written.boot) return std::max(by_clock, Duration::zero());
   const Duration passed = UpInstant{uptime.up_ns} - UpInstant{file.written.up_ns};
-  return now.tai(now.latest()) -
-         (TaiInstant{file.written_tai_ns} + (passed - passed / kSlowestUptime));
+  return by_clock - (passed - passed / kSlowestUptime);
 }
 
 StoredHold later_by(const std::string& record, Duration by) {

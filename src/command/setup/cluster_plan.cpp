@@ -89,7 +89,6 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
       "cluster.key_file=" + place("/etc/driftlock") + "/cluster.key",
       "auth.keys_file=" + place("/etc/driftlock") + "/keys.toml",
       "metrics.address=" + address_with_port(node.address, 9478),
-      "metrics.show_locks=false",
       "admin.socket=" + place("/run/driftlock") + "/admin.sock"};
   if (!wish.in_place)
     all.insert(all.end(), {"admin.watch_socket=/run/driftlock/watch.sock",
@@ -100,7 +99,7 @@ std::vector<std::string> assignments_of(const ClusterWish& wish, const PlannedNo
   if (wish.runs_etcd && wish.in_place)
     all.push_back("cluster.etcd_directory=" + place("") + "/etcd");
   if (!node.device.empty()) all.insert(all.end(), {"port.kind=dpdk", "port.device=" + node.device});
-  if (wish.encrypts) all.emplace_back("cluster.encrypt=true");
+  if (!wish.encrypts) all.emplace_back("cluster.encrypt=false");
   if (!wish.ptp.empty()) all.push_back("clock.ptp4l_socket=" + place("/var/run") + "/ptp4l");
   if (wish.ptp == "hardware") {
     all.emplace_back("clock.source=phc");
@@ -159,7 +158,11 @@ std::string ptp4l_file(const std::string& ptp, const Options::Clock& clock) {
 // A further node has no client's files, but may have files for its state directory.
 std::string install_script(const ClusterWish& wish, const PlannedNode& node, bool is_added) {
   constexpr const char* kClientFiles =
-      "put -m 640 -g driftlock-lock client.key\nput -m 644 client.toml\n";
+      "put -m 640 -g driftlock-lock client.key\nput -m 644 client.toml\n"
+      "# Nobody has locked with the keys of a new cluster.\n"
+      "install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock\n"
+      "[ -e /var/lib/driftlock/life ] || install -m 600 -o driftlock /dev/null "
+      "/var/lib/driftlock/new\n";
   constexpr const char* kStateFiles =
       "install -d -m 700 -o driftlock -g driftlock /var/lib/driftlock\n"
       "install --backup=numbered -m 600 -o driftlock -g driftlock -t /var/lib/driftlock state/*\n";
@@ -273,7 +276,7 @@ std::string plan_first_client(const ClusterWish& wish, const std::vector<std::st
     plan.files.insert(plan.files.end(),
                       {{folder + "/client.key", key, 0600}, {folder + "/client.toml", settings}});
   }
-  return key;
+  return key + "write = \"0\"\n";
 }
 
 // Returns the key's entry for the nodes.

@@ -223,7 +223,7 @@ def case_manage(site):
             assert code == 0 and re.search(r"^CLIENT .*\ntest ", said, re.M), said
             code, said = site.run_client("force-release", "stuck", "--token", "1")
             assert code != 0 and "nobody by that token" in said, said
-            code, said = site.run_client("force-release", "stuck")
+            code, said = site.run_client("force-release", "--now", "stuck")
             assert code == 0 and "released" in said, said
             assert holder.wait() == 4, holder.output
             code, said = site.run_client("run", "stuck", "--try", "--", "true")
@@ -343,6 +343,7 @@ def case_end(site):
         assert listening == "", listening
         # Leases of this life would hold up the next one's clients.
         shutil.rmtree(site.folder / "state")
+        (site.folder / "admin.sock.past").unlink()
 
 
 if __name__ == "__main__":

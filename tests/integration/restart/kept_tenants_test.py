@@ -16,7 +16,7 @@ def case_a_full_table_has_room_for_other_namespaces(service):
         client = service.client(namespace=namespace)
         for number in range(count):
             keep(client, str(number))
-        assert "limits.kept_max" in service.command(1, "-n", namespace, "lock", "more", "--detach")[1]
+        assert "limits.kept_max" in service.command(1, "-n", namespace, "lock", "more", "--detach", "--term", "5s")[1]
     service.restart()
     until("all are loaded", lambda: service.ask(1, "status")["locks"] == 38)
 
@@ -75,7 +75,8 @@ def case_values_leave_etcd_room_for_a_failover(service):
 def case_many_locks_are_released_by_force(service):
     service.start_etcd()
     service.three_nodes()
-    service.write("team", subprocess.check_output(service.command_line(1, "key", "add", "team"), text=True))
+    service.write("team", subprocess.check_output(service.command_line(1, "key", "add", "team", "--write", "*"),
+                                                  text=True))
     own, team = service.client(SERVERS), service.client(SERVERS, key="team")
     doomed = {f"deploy/{number}" for number in range(20)} | {"deploy/" + "long" * 100}
     for name in doomed | {"other"}:

@@ -174,7 +174,7 @@ def case_the_limit_is_named(service):
     service.start(limits__kept_max=2)
     client = service.client()
     handles = [keep(client, name) for name in "ab"]
-    code, said = service.command(1, "lock", "c", "--detach")
+    code, said = service.command(1, "lock", "c", "--detach", "--term", "5s")
     assert code == 1 and "limits.kept_max" in said and try_lock(service, "c") == 0, said
     service.restart(limits__kept_max=1)
     for handle in handles:
@@ -332,7 +332,7 @@ def case_the_command_waits_until_its_value_is_stored(service):
         return service.spawn(["env", "DRIFTLOCK_KEY=job", f"DRIFTLOCK_TOKEN={lock.token}",
                               *service.command_line(1, "--timeout", timeout, "value", "job", "--set", value)])
     hasty = set_value("first", "2s")
-    assert hasty.wait() == 0 and "cannot store it yet" in hasty.output, hasty.output
+    assert hasty.wait() == 3 and "cannot store it yet" in hasty.output, hasty.output
     patient = set_value("second", "60s")
     until("readers get it", lambda: client.query("job").value == "second")
     crash()
@@ -351,7 +351,8 @@ def case_etcd_is_away_and_then_emptied(service):
     assert code == 3 and "etcd" in said, said
     with client.lock("late", wait=30) as lock:
         lock.set_value("a leader goes on")
-    assert "not stored" in service.ask(1, "force-release", names.pop())["warning"]
+    code, said = service.command(1, "force-release", names.pop())
+    assert code == 3 and "not stored" in said, said
     service.etcd.send_signal(signal.SIGCONT)
     service.settled()
     service.etcdctl("del", "--prefix", "/driftlock/")

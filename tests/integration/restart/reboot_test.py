@@ -45,12 +45,19 @@ def case_disk_is_a_snapshot(service):
     service.stop()
     shutil.copy(service.folder / "n1/life", service.folder / "snapshot")
     service.start()
-    began = take(service, "job")
+    began = take(service, "job", "--term", "5s")
     service.kill()
     shutil.copy(service.folder / "snapshot", service.folder / "n1/life")
     service.start(before=reboot(service))
     service.ask(1, "run", "job", "--wait", "60s", "--", "true")
     assert time.monotonic() > began + 5, "the lock was granted within the earlier lease"
+
+
+def case_an_ordinary_reboot_does_not_wait_for_the_longest_lease(service):
+    service.start(lease__unknown_past_ms=0, lease__term_default_ms=1000, lease__term_max_ms=3_600_000)
+    service.stop()
+    service.start(before=reboot(service))
+    service.ask(1, "run", "job", "--wait", "60s", "--", "true")
 
 
 def outlast_a_wide_bound(service, after_crash):
