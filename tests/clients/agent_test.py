@@ -160,7 +160,7 @@ def case_run(service):
     """The lock of `run` is free only if its whole command is gone. A lock delay and a detached lock stay."""
     service.start(**LONG_TERM)
     agent, client = service.start_agent(), service.client()
-    assert service.command(1, "lock", "detached", "--detach")[0] == 0
+    assert service.command(1, "lock", "detached", "--detach", "--term", "5s")[0] == 0
     delayed = command(service, "lock", "delayed", "--lock-delay", "60s")
     delayed.wait_for("locked")
     delayed.send_signal(signal.SIGKILL)

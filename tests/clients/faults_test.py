@@ -144,7 +144,7 @@ def case_lost_locks(service: Service) -> None:
     point_at(service)
     holder = start_holder(service, ["revoked", "expired"])
     assert ask(holder) == 2
-    service.ask(1, "force-release", "revoked")
+    service.ask(1, "force-release", "--now", "revoked")
     until("the holder hears of it", lambda: ask(holder) == 1)
     holder.send_signal(signal.SIGSTOP)
     successor = start_holder(service, ["expired"])

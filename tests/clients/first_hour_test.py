@@ -228,12 +228,12 @@ def case_a_lost_lock_is_logged_once(service):
     for library in LIBRARIES:
         holder = service.spawn(python(library, program))
         token = holder.wait_for(r"token (\d+)")[1]
-        service.ask(1, "force-release", "job")
+        service.ask(1, "force-release", "--now", "job")
         assert holder.wait() == 0 and holder.output.count("is lost") == 1, holder.output
         assert f"the lock 'job' with token {token} is lost" in holder.output
     holder = service.enter_context(Talker([*C_HOLDER, "job"]))
     token = until("it holds", lambda: service.ask(1, "holders")["locks"])[0]["holders"][0]["token"]
-    service.ask(1, "force-release", "job")
+    service.ask(1, "force-release", "--now", "job")
     holder.wait_for(f"driftlock: the lock with token {token} is lost")
 
 

@@ -194,7 +194,7 @@ def grace_follows_the_longest_hold(cell):
 def revoked_leader_competes_again(cell):
     cell.open()
     cell.lead(step=100, grace=LONG)
-    cell.service.ask(1, "force-release", cell.lock)
+    cell.service.ask(1, "force-release", "--now", cell.lock)
     cell.expect("begin", 2)
     if cell.worker.client != "command":  # which kills a job that has no lock
         cell.journal.check(cell.lock)

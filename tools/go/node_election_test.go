@@ -16,7 +16,7 @@ import (
 )
 
 func revoke(t *testing.T, name string) {
-	equal(t, exec.Command("sh", "-c", os.Getenv("ADMIN_COMMAND")+" force-release "+name).Run(), nil)
+	equal(t, exec.Command("sh", "-c", os.Getenv("ADMIN_COMMAND")+" force-release --now "+name).Run(), nil)
 }
 
 func TestQueryNamesHolderAndWaiters(t *testing.T) {

@@ -184,7 +184,7 @@ def check_lead(client, other, bench):
         led.append(lead.token)
         refuses(driftlock.Busy, other.lock, "led")
         if len(led) == 1:
-            bench.call("force-release", "led")
+            bench.call("force-release", "--now", "led")
             while lead.still_held():
                 time.sleep(0.01)
     assert len(led) == 2 and led[1] > led[0], "stands again where the lead was lost, and ends with its work"

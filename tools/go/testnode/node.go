@@ -66,7 +66,7 @@ func Start(t testing.TB, options ...string) Node {
 func (n Node) LoseLock(namespace uint16, name string) {
 	n.t.Helper()
 	said, err := exec.Command("driftlock", "--config", os.DevNull, "--admin", n.file("admin.sock"),
-		"--namespace", strconv.Itoa(int(namespace)), "force-release", "--", name).CombinedOutput()
+		"--namespace", strconv.Itoa(int(namespace)), "force-release", "--now", "--", name).CombinedOutput()
 	if err != nil {
 		n.t.Fatalf("testnode: %v: %s", err, said)
 	}

@@ -30,7 +30,7 @@ async function privateNode(test, ...options) {
     keyFile,
     locks,
     async loseLock(name, namespace = 0) {
-      await promisify(execFile)("driftlock", [...admin, `--namespace=${namespace}`, "force-release", "--", name]);
+      await promisify(execFile)("driftlock", [...admin, `--namespace=${namespace}`, "force-release", "--now", "--", name]);
     },
   };
 }

@@ -25,7 +25,7 @@ const queued = (name, count) => until(async () => (await other.state(name)).wait
 
 function forceRelease(name) {
   const [command, ...words] = process.env.ADMIN_COMMAND.split(" ");
-  return run(command, [...words, "force-release", name]);
+  return run(command, [...words, "force-release", "--now", name]);
 }
 
 function blockingCommand(...more) {
@@ -162,7 +162,7 @@ test("an abort that crosses the grant of a least hold keeps nothing", async () =
   const first = await other.acquire(name);
   const request = locks.request(name, { holdMin: 600_000, signal: stop.signal }, never);
   await queued(name, 1);
-  blockingCommand("force-release", name);
+  blockingCommand("force-release", "--now", name);
   while (!/kept/.test(blockingCommand("list", name)));
   stop.abort();
   await assert.rejects(request, { name: "AbortError" });
@@ -175,7 +175,7 @@ test("no callback begins on a lock that was lost while the event loop was blocke
   const first = await other.acquire(name);
   const request = locks.request(name, { holdMax: 20 }, never);
   await queued(name, 1);
-  blockingCommand("force-release", name);
+  blockingCommand("force-release", "--now", name);
   blockingCommand("run", name, "true");
   await assert.rejects(request, { code: "lost" });
   await assert.rejects(first.release(), { code: "lost" });

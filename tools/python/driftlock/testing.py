@@ -40,7 +40,7 @@ def lose_lock(name: str, namespace: int = 0, variables: Mapping[str, str] = os.e
     if not folder.name.startswith("driftlock-dev-"):
         raise DriftlockError("lose_lock() acts only on a private node")
     ended = subprocess.run(["driftlock", "--config", "/dev/null", "--admin", str(folder / "admin.sock"),
-                            f"--namespace={namespace}", "force-release", "--", name],
+                            f"--namespace={namespace}", "force-release", "--now", "--", name],
                            capture_output=True, text=True, check=False)
     if ended.returncode != 0:
         raise DriftlockError(f"lose_lock({name!r}): {(ended.stderr + ended.stdout).strip()}")

@@ -63,7 +63,8 @@ public final class PrivateNode implements AutoCloseable {
   public void loseLock(int namespace, String name) {
     try {
       Process order = new ProcessBuilder("driftlock", "--config", "/dev/null", "--admin",
-          keyFile.resolveSibling("admin.sock").toString(), "--namespace=" + namespace, "force-release", "--", name)
+          keyFile.resolveSibling("admin.sock").toString(), "--namespace=" + namespace, "force-release", "--now",
+          "--", name)
           .redirectErrorStream(true).start();
       String said = new String(order.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
       if (order.onExit().join().exitValue() != 0) {

@@ -53,7 +53,7 @@ abstract class WithNode {
   }
 
   void forceRelease() throws Exception {
-    String[] command = (System.getenv("ADMIN_COMMAND") + " force-release " + name).split(" ");
+    String[] command = (System.getenv("ADMIN_COMMAND") + " force-release --now " + name).split(" ");
     assertEquals(0, new ProcessBuilder(command).start().waitFor());
   }
 
