@@ -57,7 +57,7 @@ std::shared_ptr<client::Work> Client::begin_work(const std::shared_ptr<client::L
   auto work = std::make_shared<client::Work>(view, terms, term_ns - grace_term_.added_ns());
   if (work->left_ns(now_ns) == 0) return nullptr;
   grace_term_.keep_for(terms.grace_ns);
-  work_.add(work);
+  work_.add(work, view->granted_until_ns() - term_ns);
   if (work_.wake_at() < sleeping_until_ns_) wake_thread();
   return work;
 }

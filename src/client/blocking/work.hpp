@@ -63,7 +63,11 @@ class Work {
 // The running work of one client, whose mutex guards it.
 class RunningWork {
  public:
-  void add(const std::shared_ptr<Work>& work) { all_.emplace(work->renewal_gap_ns(), work); }
+  // `extended_ns`: when the work's lease was last extended.
+  void add(const std::shared_ptr<Work>& work, Nanoseconds extended_ns) {
+    renewed_at_ns_ = all_.empty() ? extended_ns : std::min(renewed_at_ns_, extended_ns);
+    all_.emplace(work->renewal_gap_ns(), work);
+  }
   void remove(const std::shared_ptr<Work>& work) { all_.erase({work->renewal_gap_ns(), work}); }
   [[nodiscard]] bool runs_on(std::thread::id thread) const;
 

@@ -276,10 +276,17 @@ int watch_command(const WatchSettings& settings, const Report& report) {
     return write_error == 0;
   };
   if (settings.once) {
-    const Result<LockClaims> claims = connection.client->who(settings.key);
+    Result<LockClaims> claims = connection.client->who(settings.key);
     if (!claims.ok()) return fail_question(report, claims.error());
+    // Only a watch learns that a holder may still reclaim the lock.
+    if (claims->holders == 0) {
+      watch(*connection.client, settings.key, [&claims](const Result<LockClaims>& first) {
+        claims = first;
+        return false;
+      });
+    }
     show(claims);
-    return kExitOk;
+    return claims.ok() ? kExitOk : kExitUnreachable;
   }
   std::jthread watcher([&](const std::stop_token& stop) {
     watch(*connection.client, settings.key, show, stop, SuspensionNews::kTold);

@@ -155,7 +155,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   Supervisor supervisor(settings, terms, front.pid, client, lock, *front.watchdog, report);
   // For work, the library renews earlier, and waits until a lengthened lease has come.
   const auto work =
-      settings.lead || terms.notice() > terms.term / 3
+      settings.lead || !terms.resumes()
           ? client.begin_work(lock.view(), {std::max(terms.notice(), terms.kill_ahead()).count()})
           : nullptr;
   const auto fail = [&](const char* reason, const std::string& message) {

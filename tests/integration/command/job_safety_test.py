@@ -100,5 +100,31 @@ def case_the_crontab_line_of_the_manual_outlasts_an_outage(service: Service) -> 
     assert job.wait() == 0, job.output
 
 
+def case_a_usual_job_outlasts_half_its_term(service: Service) -> None:
+    """The outage begins just before a renewal is due. The job needs the last 3 s of its term of 12 s to stop."""
+    node = service.start(predict__mode="shadow")
+    job = service.spawn(service.command_line(1, "run", "job", "--term", "12s", "--grace", "3s", "--", "sh", "-c",
+                                             "echo begins; sleep 11"))
+    job.wait_for("begins")
+    time.sleep(3.3)
+    node.send_signal(signal.SIGSTOP)
+    time.sleep(6.2)
+    node.send_signal(signal.SIGCONT)
+    assert job.wait() == 0, job.output
+
+
+def case_a_watch_calls_no_held_lock_free_after_a_crash(service: Service) -> None:
+    service.start()
+    holder = service.spawn(service.command_line(1, "lock", "job", "--term", "60s"))
+    holder.wait_for("locked")
+    holder.send_signal(signal.SIGSTOP)
+    service.kill()
+    service.start()
+    code, said = service.command(1, "--json", "watch", "job", "--once")
+    assert code == 3 and '"known":false' in said, said
+    holder.send_signal(signal.SIGCONT)
+    until("it is reclaimed", lambda: "is held" in service.command(1, "watch", "job", "--once")[1])
+
+
 if __name__ == "__main__":
     run_cases(globals())
