@@ -15,12 +15,14 @@ namespace {
 constexpr std::chrono::milliseconds kCopyEvery{250};
 constexpr std::size_t kPrefetchedEvents = 6;
 constexpr std::size_t kCopiedAtOnce = 250;
+constexpr std::size_t kStoredAtOnce = 1000;
 constexpr std::ptrdiff_t kGoneBooksMax = 4;
 constexpr std::chrono::milliseconds kWriteEvery{250};
 // Beyond one batch for each write. They limit the processor time that the files take.
 constexpr double kBatchesPerSecond = 4.0;
 constexpr double kBatchesAtOnce = 200.0;
 constexpr std::chrono::seconds kFilesAwaited{1};
+constexpr Nanoseconds kWrittenAfterGoneNs = 2 * kSecond;  // the failover goes first
 
 void log_failure(const HoldRecord& hold) {
   log_line(LogLevel::kInfo,
@@ -52,6 +54,7 @@ void HoldHistory::start() {
   writing_ = repeat("history-files", kWriteEvery, [this, has_read = false]() mutable {
     if (!std::exchange(has_read, true)) read_files();
     write_files(false);
+    write_gone_peers(false);
   });
 }
 
@@ -60,6 +63,7 @@ void HoldHistory::stop() {
   if (!writing_.joinable()) return;
   writing_ = {};
   write_files(true);
+  write_gone_peers(true);
 }
 
 void HoldHistory::read_files() {
@@ -72,8 +76,16 @@ void HoldHistory::read_files() {
     each.book.copy(written.excerpt);
     each.is_whole = written.has_ended;
   }
+  std::list<PeerBook> of_peers;
+  for (const HoldJournal::Written& written : journal_of_peer(0, 0).read().incarnations) {
+    PeerBook& each =
+        of_peers.emplace_back(written.excerpt.node, written.excerpt.start, setup_.holds_max);
+    each.book.copy(written.excerpt);
+    each.is_whole = written.has_ended;
+  }
   const std::lock_guard held(mutex_);
   earlier_ = std::move(books);
+  of_peers_ = std::move(of_peers);
   files_since_ns_ = content.since_ns;
   reading_files_.set_value();
 }
@@ -104,6 +116,38 @@ void HoldHistory::write_files(bool is_last) {
       log_line(LogLevel::kWarning, "the history is not written to the disk",
                {{"trouble", trouble}});
     has_more = changes.is_truncated;
+  }
+}
+
+HoldJournal HoldHistory::journal_of_peer(std::uint16_t node, std::uint64_t start) const {
+  return {setup_.directory + "/peers", setup_.disk_bytes_max / 2, node, start};
+}
+
+// A peer that has gone may never return with its files. Until then they are the stored copy.
+void HoldHistory::write_gone_peers(bool is_last) {
+  std::unique_lock held(mutex_);
+  const Nanoseconds before_ns =
+      is_last ? kNever : saturating_add(read_at_.earliest, -kWrittenAfterGoneNs);
+  const auto is_due = [before_ns](const PeerBook& each) {
+    return each.gone_ns < before_ns && !each.is_written;
+  };
+  for (auto copy = std::ranges::find_if(copies_, is_due); copy != copies_.end();
+       copy = std::ranges::find_if(copies_, is_due)) {
+    copy->is_written = true;
+    if (copy->book.last_change() == 0) continue;
+    HoldJournal journal = journal_of_peer(copy->node, copy->start);
+    std::vector<HoldExcerpt> batches;
+    do {
+      batches.push_back(copy->book.changes_after(batches.empty() ? 0 : batches.back().last_change,
+                                                 kStoredAtOnce));
+      for (HoldRecord& hold : batches.back().holds)
+        hold.owner = std::make_shared<HoldOwner>(*hold.owner);
+    } while (batches.back().is_truncated);
+    batches.back().gaps.push_back(
+        {HistoryGap::Cause::kSilent, {batches.back().known_until_ns, copy->gone_ns}});
+    held.unlock();
+    for (const HoldExcerpt& batch : batches) journal.write(batch, !batch.is_truncated);
+    held.lock();
   }
 }
 
@@ -219,6 +263,7 @@ std::string HoldHistory::select(const HoldQuery& query, const std::vector<HoldRe
   for (const PeerBook& copy : copies_) add(copy, copy.gone_ns);
   for (auto each = earlier_.rbegin(); each != earlier_.rend(); ++each)
     add(*each, std::min(each->gone_ns, complete_since_ns_));
+  for (const PeerBook& each : of_peers_) add(each, complete_since_ns_);
   return encode(excerpts);
 }
 
@@ -248,6 +293,7 @@ std::vector<PeerDesk::Errand> HoldHistory::follow_peers(const ClusterReport& rep
     if (copy == copies_.end())
       copy = copies_.emplace(copies_.end(), node.record.id, node.record.start, setup_.holds_max);
     copy->gone_ns = kNever;
+    copy->is_written = false;
     const cluster::QuietPeriod& period = node.quiet_of(cluster::Copied::kHistory);
     if (copy->pace.is_complete(period)) {
       copy->book.set_known_until(period.through.ns);

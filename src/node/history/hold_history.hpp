@@ -65,6 +65,7 @@ class HoldHistory {
     cluster::CopyPace pace;
     Nanoseconds gone_ns = kNever;  // that incarnation has granted nothing since
     bool is_whole = false;         // it has ended in order, and nothing is missing at the end
+    bool is_written = false;       // to the files of peers, since it has gone
   };
 
   void read_trails();
@@ -73,6 +74,8 @@ class HoldHistory {
   void take_copy(cluster::NodeId node, const std::string& bytes);
   void read_files();
   void write_files(bool is_last);
+  void write_gone_peers(bool is_last);
+  [[nodiscard]] HoldJournal journal_of_peer(std::uint16_t node, std::uint64_t start) const;
 
   const Setup setup_;
   // Of the thread for the files.
@@ -87,7 +90,8 @@ class HoldHistory {
   std::vector<TrailReader> readers_;
   HoldBook own_;
   std::list<PeerBook> copies_;
-  std::list<PeerBook> earlier_;  // this node's earlier incarnations, from the files
+  std::list<PeerBook> earlier_;   // this node's earlier incarnations, from the files
+  std::list<PeerBook> of_peers_;  // copies from the files
   Nanoseconds files_since_ns_ = kNever;
   Nanoseconds complete_since_ns_ = kNever;
   Interval read_at_{kLongAgo, kLongAgo};

@@ -156,6 +156,8 @@ std::string HoldJournal::write(const HoldExcerpt& changes, bool is_last) {
   // A busy node skips short holds in every write, so their gaps go with them.
   const Nanoseconds written_ns = gaps_until_ns_;
   for (const HistoryGap& gap : changes.gaps) {
+    if (gap.cause == HistoryGap::Cause::kSilent)
+      lines.of_long += text_of({.kind = LineKind::kGap, .gap = gap});
     if (gap.cause != HistoryGap::Cause::kOverload || gap.time.latest <= written_ns) continue;
     lines.of_short += text_of({.kind = LineKind::kGap, .gap = gap});
     gaps_until_ns_ = std::max(gaps_until_ns_, gap.time.latest);
@@ -206,7 +208,8 @@ std::string HoldJournal::append(const std::string& series, const std::string& li
                            lines;
   if (file.get() < 0 || ::write(file.get(), text.data(), text.size()) != std::ssize(text))
     return errno_error(path.string()).message;
-  return "";
+  // Short holds come all the time, and their syncs would delay those that locks depend on.
+  return series == "long" && fdatasync(file.get()) != 0 ? errno_error(path.string()).message : "";
 }
 
 }  // namespace driftlock

@@ -128,6 +128,26 @@ def case_survives_the_end_of_all_nodes(service):
     print(f"{len(holds)} holds: {len(told)} exact, the others in a gap")
 
 
+def case_outlasts_a_removed_node(service):
+    service.start_etcd()
+    service.three_nodes()
+    name = next(name for i in itertools.count() if service.ask(1, "cluster", "where", name := f"k{i}")["node"] == 3)
+    with service.client().lock(name, wait=60) as lock:
+        time.sleep(1.1)
+    time.sleep(1)  # for the copies
+    service.fail_over(3)
+    service.ask(1, "cluster", "remove", 3)
+    until("the copy is written", lambda: (service.folder / "n1/history/peers/long.jsonl").exists())
+    for number in 1, 2:
+        service.stop(number)
+    for number in 1, 2:
+        service.start(number)
+    service.settled()
+    answer = history(service, 1, name)
+    assert [(each["token"], each["state"]) for each in answer["holds"]] == [(lock.token, "released")], answer
+    assert [gap["node"] for gap in answer["gaps"] if gap["cause"] == "silent" and "latest_ns" in gap] == [3], answer
+
+
 def nodes_ask_each_other(seconds):
     """Whether a question between nodes (kind 6, operation 13) crosses the loopback in that time."""
     with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as tap:
