@@ -25,13 +25,17 @@ ClusterNode::ClusterNode(const ClusterNodeOptions& options, const Incarnation& s
       sender_(Duration(options.member.term_default_ns)),
       roster_(member_, engines_.rosters()),
       standby_(member_, &roster_),
-      kept_writer_(member_, engines_, options.store, options.kept_alone, options.kept_at_stop),
+      kept_copies_({options.member.prefix}, options.slicing.kept_page),
+      kept_writer_(member_, engines_, kept_copies_, options.store, options.kept_alone,
+                   options.kept_at_stop),
       kept_loader_(member_, engines_, kept_writer_, options.slicing.kept_page) {
   set_serve_until(kLongAgo);
   engines_.set_lease_horizon(kLongAgo);
 }
 
 void ClusterNode::answered(const CoordinatorAnswer& answer) {
+  if (lcore_of(0).engine->options().has_peers) kept_copies_.answered(answer);
+  if ((answer.id & KeptCopies::kIdBit) != 0) return;
   if ((answer.id & KeptWriter::kIdBit) != 0) return kept_writer_.answered(answer, member_.now());
   if ((answer.id & KeptLoader::kIdBit) != 0) return kept_loader_.answered(answer, member_.now());
   if (answer.id == 0) kept_loader_.answered(answer, now_);
@@ -51,6 +55,7 @@ Arrival ClusterNode::received(std::span<std::uint8_t> datagram, const Endpoint& 
       member_.compare_clock(*stamp);
     }
     kept_loader_.heard(*message);
+    kept_writer_.heard(*message);
     member_.received(message_times_.as_read(*message, shift_in(datagram, time)));
     if (const auto news = member_.promises().news_for(*message))
       host_.send(from, channel_.protect(dated(*news)));
@@ -349,6 +354,9 @@ void ClusterNode::store_kept() {
   for (const CoordinatorRequest& read : kept_loader_.step(member_.now()))
     host_.ask_coordinator(read);
   for (const Note& note : kept_loader_.take_notes()) host_.log(note);
+  // The slots that wait for their records go first.
+  if (!member_.is_member() || !member_.map().has_kept || engines_.awaiting_kept().any()) return;
+  if (const auto page = kept_copies_.step(host_.uptime())) host_.ask_coordinator(*page);
 }
 
 void ClusterNode::speak() {

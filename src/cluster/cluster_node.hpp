@@ -162,6 +162,7 @@ class ClusterNode {
   HolderReceiver receiver_;
   RosterSender roster_;
   Standby standby_;
+  KeptCopies kept_copies_;
   KeptWriter kept_writer_;
   KeptLoader kept_loader_;
 

@@ -61,6 +61,7 @@ struct CoordinatorAnswer {
   std::vector<std::string> read_names;  // the names that the request asked to read
   std::string trouble;
   std::vector<std::string> deleted{};  // keys, as a watch has seen
+  bool begins_watch = false;           // earlier changes may have been missed
 };
 
 class Coordinator {

@@ -49,7 +49,7 @@ unit_modules = {
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
        'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_two_stores', 'cluster_values',
        'cluster_succession', 'local_store', 'move_pace', 'quiet', 'single_node',
-       'cluster_vouching', 'cluster_watchers', 'kept_deadlines', 'kept_formats', 'steady_time', 'token_floor'],
+       'cluster_vouching', 'cluster_watchers', 'kept_copies', 'kept_deadlines', 'kept_formats', 'steady_time', 'token_floor'],
       [cluster_dep]],
     'hw': [
       ['flow_rules', 'gossip_socket', 'key_file', 'network', 'numa', 'polling', 'port'],

@@ -5,6 +5,7 @@
 
 #include "src/base/mark.hpp"
 #include "src/cluster/kept/kept_record.hpp"
+#include "src/cluster/member/absence.hpp"
 
 namespace driftlock::cluster {
 namespace {
@@ -15,10 +16,12 @@ constexpr double kScarceWritesPerSecond = 10;  // of one namespace at this node
 
 }  // namespace
 
-KeptWriter::KeptWriter(Member& member, const Engines& engines, const StoreTraits& store,
-                       std::span<const std::string> brought, std::vector<std::string> at_stop)
+KeptWriter::KeptWriter(Member& member, const Engines& engines, KeptCopies& copies,
+                       const StoreTraits& store, std::span<const std::string> brought,
+                       std::vector<std::string> at_stop)
     : member_(member),
       engines_(engines),
+      copies_(copies),
       store_(store),
       keys_{member.options().prefix},
       at_stop_(std::move(at_stop)),
@@ -38,6 +41,34 @@ void KeptWriter::bring(std::span<const std::string> records) {
   }
 }
 
+// The map is still that of the lost state.
+void KeptWriter::bring_copies() {
+  recovered_epoch_ = member_.map().highest_epoch() + kEpochsLeftOut;
+  for (const std::string& record : copies_.take()) {
+    const StoredHold hold = decode_stored_hold(record).value();
+    const Key key{hold.namespace_id, hold.token};
+    const std::uint16_t slot = slot_of(hold.name());
+    const NodeId owner = member_.map().slots[slot].owner.node;
+    const bool is_in_engine = owner == member_.self().id && !engines_.awaiting_kept()[slot];
+    if (owner == 0 || is_in_engine || unwritten_.contains(key)) continue;
+    bring({&record, 1});
+    unwritten_.at(key).copied_from = owner;
+    copied_from_.insert(owner);
+  }
+}
+
+// A member may have loaded the copies already. If the first peer that is heard has skipped epochs,
+// the cluster has recovered without this node, and may have released those locks since.
+void KeptWriter::heard(const PeerMessage& message) {
+  if (copied_from_.empty() || member_.is_member()) return;
+  const bool is_late = message.highest_epoch >= std::exchange(recovered_epoch_, UINT32_MAX);
+  if (is_late) copied_from_.clear();
+  if (!is_late && (!message.brings_kept || copied_from_.erase(message.from) == 0)) return;
+  std::erase_if(unwritten_, [this](const auto& each) {
+    return each.second.copied_from != 0 && !copied_from_.contains(each.second.copied_from);
+  });
+}
+
 // The slot's next owner, or this node under the new epoch, knows only what is stored.
 bool KeptWriter::is_void(const Unwritten& change) const {
   const SlotEntry& slot = member_.map().slots[change.slot];
@@ -50,6 +81,7 @@ void KeptWriter::follow_member() {
   if (std::exchange(put_backs_, member_.counters().put_backs) != member_.counters().put_backs) {
     DRIFTLOCK_MARK("kept-over-a-restore", member_.map().has_kept);
     for (auto& [key, change] : unwritten_) change.is_brought = has_brought_ = true;
+    bring_copies();
     StoreAllTask store_all;
     engines_.run_on_all(store_all);
   }
@@ -112,6 +144,7 @@ void KeptWriter::note(const KeptChange& change, std::size_t lcore, const ClockRe
   next.record = change.is_deleted ? "" : encode(written);
   next.epoch = change.epoch;
   next.lcore = lcore;
+  next.copied_from = 0;
   next.receipt = {token, change.version, change.hold.until_ns};
   next.is_brought = next.is_brought || member_.phase() == MemberPhase::kPutBack;
   has_brought_ = has_brought_ || next.is_brought;

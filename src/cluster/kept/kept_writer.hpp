@@ -12,17 +12,20 @@
 //  - the namespaces with changes share each batch equally.
 //
 // A record is *brought* if the coordinator lacks it: after a restore, or from the node's time
-// alone. It is written whoever owns its slot.
+// alone. It is written whoever owns its slot. After a restore, the node also brings its copies of
+// another node's records, unless that node says that it brings them itself.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "src/base/token_bucket.hpp"
 #include "src/cluster/engines.hpp"
+#include "src/cluster/kept/kept_copies.hpp"
 #include "src/cluster/kept/kept_tasks.hpp"
 
 namespace driftlock::cluster {
@@ -42,16 +45,18 @@ class KeptWriter {
     Nanoseconds since_ns = kLongAgo;
     bool is_brought = false;
     bool may_be_stored = true;  // false: the coordinator has certainly no record with this token
+    NodeId copied_from = 0;     // the former owner, if the record is one of the KeptCopies
   };
 
   // Both lists have records in the form of kept_record.hpp. Those `at_stop` are brought only if the
   // node finds the coordinator restored or replaced before it joins.
-  KeptWriter(Member& member, const Engines& engines, const StoreTraits& store,
+  KeptWriter(Member& member, const Engines& engines, KeptCopies& copies, const StoreTraits& store,
              std::span<const std::string> brought, std::vector<std::string> at_stop = {});
 
   // Call it after the engines have their duties under the member's map.
   [[nodiscard]] std::optional<CoordinatorRequest> step(StoreRoom room, const ClockReading& now);
   void answered(const CoordinatorAnswer& answer, const ClockReading& now);
+  void heard(const PeerMessage& message);
 
   [[nodiscard]] const std::map<Key, Unwritten>& unwritten() const { return unwritten_; }
   [[nodiscard]] bool has_brought() const { return has_brought_; }
@@ -78,6 +83,7 @@ class KeptWriter {
            (member_.counters().put_backs != 0 || member_.view().joining().was_unknown());
   }
   void bring(std::span<const std::string> records);
+  void bring_copies();
   void follow_member();
   void follow_clock();
   [[nodiscard]] bool may_seal(const ClockReading& now) const;
@@ -92,10 +98,13 @@ class KeptWriter {
 
   Member& member_;
   const Engines& engines_;
+  KeptCopies& copies_;
   const StoreTraits store_;
   const StoreKeys keys_;
   std::vector<std::string> at_stop_;
   std::map<Key, Unwritten> unwritten_;
+  std::set<NodeId> copied_from_;                // of some in unwritten_
+  std::uint32_t recovered_epoch_ = UINT32_MAX;  // until a peer is heard after a restore
   std::map<std::uint16_t, Tenant> tenants_;
   std::vector<std::uint64_t> changes_seen_;  // by lcore
   TakeChangesTask taking_;

@@ -1,4 +1,5 @@
 cluster_kept_sources = files(
+  'kept_copies.cpp',
   'kept_deadlines.cpp',
   'kept_file.cpp',
   'kept_loader.cpp',

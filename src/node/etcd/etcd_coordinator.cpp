@@ -296,7 +296,7 @@ void EtcdCoordinator::keep_watching() {
   watch_at_ = Steady::time_point::max();
   HttpCall call = make_call({"/v3/watch", "/etcdserverpb.Watch/Watch"},
                             (grpc_ ? etcd_grpc::watch : etcd_watch)(options_.watch_prefix));
-  call.on_data = [this, grpc = grpc_](std::string& stream) {
+  call.on_data = [this, grpc = grpc_, is_new = true](std::string& stream) mutable {
     while (const auto message = (grpc ? etcd_grpc::take_frame : etcd_take_line)(stream)) {
       CoordinatorAnswer answer;
       if (!(grpc ? etcd_grpc::watched : etcd_watched)(*message, answer)) return false;
@@ -308,7 +308,9 @@ void EtcdCoordinator::keep_watching() {
         space_.written_bytes += std::ssize(pair.key) + std::ssize(pair.value);
         if (space_.is_outdated() && !was_outdated) measure_at_ = {};
       }
-      if (!answer.read.empty() || !answer.deleted.empty()) answers_.push_back(std::move(answer));
+      answer.begins_watch = std::exchange(is_new, false);
+      if (answer.begins_watch || !answer.read.empty() || !answer.deleted.empty())
+        answers_.push_back(std::move(answer));
     }
     return true;
   };

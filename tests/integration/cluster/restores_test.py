@@ -1,5 +1,7 @@
 """etcd is emptied while nodes are down: tokens rise, or the node refuses to serve."""
 
+import signal
+
 from harness import until
 from service import run_cases
 
@@ -42,6 +44,19 @@ def case_emptied_twice(service):
     expect_refusal(service)
     service.start(2)
     assert first < second < token(service, 3)
+
+
+def case_an_empty_node_starts_during_the_recovery(service):
+    """The holder's term is far above the default, and the holder does not reclaim its lock."""
+    start_cluster(service)
+    holder = service.spawn(service.command_line(1, "lock", "job", "--term", "60s"))
+    holder.wait_for("locked")
+    holder.send_signal(signal.SIGSTOP)
+    for number in 1, 2, 3:
+        service.kill(number)
+    empty_etcd(service)
+    service.start(4, node__new_service=False, lease__unknown_past_ms=0).wait_for("joined as node")
+    assert service.command(4, "run", "job", "--wait", "12s", "--", "true")[0] == 124
 
 
 def case_two_nodes_are_gone_for_good(service):

@@ -361,6 +361,48 @@ def case_etcd_is_away_and_then_emptied(service):
     assert {try_lock(service, name) for name in names} == {124}
 
 
+def case_they_outlast_their_node_and_etcd(service):
+    """Node 1 reads one half at its start, and sees the other half being written."""
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=1500, lease__term_default_ms=2000)
+    client = service.client(SERVERS)
+    handles = {f"early{i}": keep(client, f"early{i}") for i in range(200)}
+    for number in 1, 2:
+        service.restart(number)
+        service.settled()
+    handles |= {f"late{i}": keep(client, f"late{i}") for i in range(30)}
+    for name in "early0", "early1", "early2", "late0", "late1", "late2":
+        client.release_kept(handles.pop(name))
+    time.sleep(0.5)  # for the watches
+    service.etcd.send_signal(signal.SIGKILL)
+    service.etcd.wait()
+    service.kill(3)
+    service.start_etcd(data="another")
+    client.lock("fresh", wait=90).release()
+    until(lambda: f"all are stored again: {len(stored_keys(service))}",
+          lambda: len(stored_keys(service)) == len(handles))
+    until("all are kept", lambda: kept_names(client) == set(handles))
+
+
+def case_a_late_node_brings_no_copies_back(service):
+    service.start_etcd()
+    service.three_nodes(cluster__grace_ms=1500, lease__term_default_ms=2000)
+    client, name = service.client(SERVERS), name_at(service, 1)
+    handle = keep(client, name)
+    time.sleep(0.5)  # for the watches
+    service.nodes[3].send_signal(signal.SIGSTOP)
+    service.etcd.send_signal(signal.SIGKILL)
+    service.etcd.wait()
+    service.start_etcd(data="another")
+    until("it is stored again", lambda: stored_keys(service))
+    service.ask(1, "run", driftlock.name_beside("other", name), "--wait", "60s", "--", "echo", "{}")
+    client.release_kept(handle)
+    service.nodes[3].send_signal(signal.SIGCONT)
+    until("it joins again", lambda: service.nodes[3].output.count("joined as node") == 2)
+    service.settled()
+    assert not stored_keys(service) and try_lock(service, name) == 0
+
+
 def case_none_has_ended_while_etcd_is_replaced(service):
     service.start_etcd()
     service.three_nodes(cluster__grace_ms=1500, lease__term_default_ms=2000)
