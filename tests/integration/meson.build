@@ -319,7 +319,7 @@ foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_pa
 endforeach
 
 foreach release, folder : {'80076e9': '-first', 'ae50181': '-second', '718fb8ca': '-third', 'a235db6d': '-fourth',
-                           '2869bf79': '-fifth'}
+                           '2869bf79': '-fifth', '32c143c0': '-sixth'}
   test('upgrade_from_' + release, python,
     args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm, '--release', release,
            '--source', meson.project_source_root(), '--folder', meson.project_build_root() + folder],

@@ -19,6 +19,7 @@ from netns import Talker, add_address, run
 from python_holder import HOLDER, LOCKS, PACKAGE, check
 
 PROGRAMS = "src/node/driftlockd", "tests/integration/cluster_storm"
+WITH_GCC_16 = ("32c143c0",)  # the others were built by Debian's compiler
 WITHOUT_ENCRYPTION = ("80076e9",)
 WITHOUT_INQUIRIES = "80076e9", "ae50181"  # their nodes answer no question of a peer
 # Their Python client believes a node with an older slot map that redirects it to the dead owner: see docs/releases.md.
@@ -29,8 +30,9 @@ def build_release(source, release, folder):
     if not os.path.exists(f"{folder}/build/build.ninja"):
         os.makedirs(folder, exist_ok=True)
         run(["sh", "-ec", 'git -C "$0" archive "$1" | tar -x -C "$2"', source, release, folder])
-        run(["env", "CC=/usr/bin/gcc", "CXX=/usr/bin/g++",  # the releases were built by Debian's compiler
-             "meson", "setup", "--buildtype=plain", "-Dwerror=false", f"{folder}/build", folder], timeout_s=600)
+        compilers = [] if release in WITH_GCC_16 else ["CC=/usr/bin/gcc", "CXX=/usr/bin/g++"]
+        run(["env", *compilers, "meson", "setup", "--buildtype=plain", "-Dwerror=false", f"{folder}/build", folder],
+            timeout_s=600)
     run(["ninja", "-C", f"{folder}/build", *PROGRAMS], timeout_s=3000)
     return [f"{folder}/build/{name}" for name in PROGRAMS]
 

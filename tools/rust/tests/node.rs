@@ -121,7 +121,10 @@ fn a_loss_can_be_awaited() -> Result<()> {
     let lock = Client::from_env()?.lock("revoked")?;
     assert!(poll(&mut lock.lost()).is_pending());
     let mut revoking = std::process::Command::new("sh")
-        .args(["-c", "sleep 0.3; $ADMIN_COMMAND force-release --now revoked"])
+        .args([
+            "-c",
+            "sleep 0.3; $ADMIN_COMMAND force-release --now revoked",
+        ])
         .spawn()
         .unwrap();
     block_on(lock.lost());
