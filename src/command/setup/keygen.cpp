@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <cstring>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
@@ -17,7 +18,7 @@ namespace {
 struct KeygenSettings : Settings {
   std::string name = "client";
   std::string add_to;
-  std::string namespaces = "0";  // in which it may take locks
+  std::optional<std::string> namespaces;  // in which it may take locks
   bool encrypts = true;
 };
 
@@ -38,9 +39,18 @@ std::uint64_t free_id_of_output() {
   return keys.ok() ? free_id(keys.value()) : 1;
 }
 
+// A service's first key is its owner's, and there is no other team whose locks it could take.
+bool makes_first_key(const KeygenSettings& settings) {
+  std::error_code absent;
+  const bool has_keys = settings.add_to.empty()
+                            ? free_id_of_output() != 1
+                            : std::filesystem::file_size(settings.add_to, absent) != 0 && !absent;
+  return !has_keys && settings.client_id.value_or(1) == 1;
+}
+
 std::string entry_of(const KeygenSettings& settings, std::uint64_t id, const std::string& key) {
   return key_entry(id, settings.name, key, settings.encrypts) +
-         "\nwrite = " + in_quotes(settings.namespaces);
+         (settings.namespaces ? "\nwrite = " + in_quotes(*settings.namespaces) : "");
 }
 
 // Appends, so that the file keeps its owner. Returns the id. After an error the file is as before.
@@ -87,11 +97,13 @@ std::string key_entry(std::uint64_t id, const std::string& name, const std::stri
          "\nkey = " + in_quotes(key) + (encrypts ? "\nencrypt = true" : "");
 }
 
-int keygen_command(const KeygenSettings& settings, const Report& report) {
+int keygen_command(const KeygenSettings& given, const Report& report) {
+  KeygenSettings settings = given;
+  if (!settings.namespaces && !makes_first_key(settings)) settings.namespaces = "0";
   if (printable(settings.name) != settings.name)
     return report.fail(kExitUsage, "usage", "--name must be UTF-8 without control characters");
   ClientKey trial;
-  if (const Status right = set_right(trial, "write", settings.namespaces); !right.ok())
+  if (const Status right = set_right(trial, "write", settings.namespaces.value_or("")); !right.ok())
     return report.fail(kExitUsage, "usage", "--" + right.error().message);
   const std::string key = format_key(random_seed());
   protect_output();
@@ -103,6 +115,8 @@ int keygen_command(const KeygenSettings& settings, const Report& report) {
   if (creates) report.note(settings.add_to + " did not exist: it is new, and has only this client");
   report.result({{"id", id.value()}, {"name", settings.name}, {"key", key}},
                 entry_of(settings, id.value(), key));
+  if (!settings.namespaces)
+    report.note("this first key may lock in every namespace; give each team a key of its own");
   report.note(adds ? "this is the client's key file. Copy " + settings.add_to +
                          " to every node, and run `driftlock reload-keys` there"
                    : "for a client, add this to the node's auth.keys_file (--add FILE does that, "
@@ -119,8 +133,9 @@ void add_keygen_command(CommandSyntax& parent) {
   line.flag(
       "--no-encrypt", [&own] { own.encrypts = false; },
       "sessions are only signed, as release 0.1.0 needs");
-  line.option("--write", own.namespaces,
-              "namespaces in which it may take locks, as 7,100-199 or '*' [0]");
+  line.callback(
+      "--write", [&own](const std::string& list) { own.namespaces = list; },
+      "namespaces in which it may take locks, as 7,100-199 or '*' [0; all for a first key]");
   line.option("--add", own.add_to, "also append it to this key file of the nodes");
 }
 

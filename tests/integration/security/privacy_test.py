@@ -151,6 +151,7 @@ def case_a_new_key_locks_only_in_namespace_0(service: Service) -> None:
         for words in ["run", "job", "--", "true"], ["list"]:
             assert (service.command(1, "-n", 7, *words, key=key)[0] == 0) == is_wide, (key, words)
     assert service.command(1, "keygen", "--write", "9-7")[0] == 2
+    assert "write" not in service.site(1).call("keygen") and "write" in service.site(1).call("keygen", "--client-id", 2)
     assert "without stated rights" in service.doctor(1, "keys")[1]
 
 
