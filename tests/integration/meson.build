@@ -325,6 +325,9 @@ foreach release, folder : {'80076e9': '-first', 'ae50181': '-second', '718fb8ca'
            '--source', meson.project_source_root(), '--folder', meson.project_build_root() + folder],
     suite: 'upgrade', kwargs: alone, timeout: 3600)
 endforeach
+shifted_clock = shared_module('shifted_clock', 'stored/shifted_clock.c')
+test('stored_data', python, args: [files('stored/stored_test.py'), driftlockd, driftlock_exe], depends: shifted_clock,
+  env: {'SHIFTED_CLOCK': shifted_clock.full_path()}, kwargs: long_test, timeout: 900)
 test('resume_upgrade', python, args: [files('cluster/resume_upgrade_test.py'), driftlockd, driftlock_exe],
   env: {'SOURCE': meson.project_source_root(), 'RELEASE': 'a235db6d', 'FOLDER': meson.project_build_root() + '-fourth'},
   suite: 'upgrade', kwargs: alone, timeout: 3600)
