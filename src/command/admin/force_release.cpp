@@ -223,6 +223,9 @@ int force_release_command(const ForceReleaseSettings& settings, const Report& re
   if (lock.tokens.empty()) return release_lock(settings, lock, {kNobodysToken}, report);
   TakenBack taken = take_back(settings, lock, settings.grace_ns, report);
   if (taken.exit_code != kExitOk) return taken.exit_code;
+  if (!taken.kept.empty() && !taken.has_stopped_any && !report.json())
+    report.note(lock.name() +
+                " is a kept lock, so nobody is told: a script may still work under it");
   if (taken.kept.empty()) taken.kept = {kNobodysToken};  // the end of a hold is stored too
   return release_lock(settings, lock, taken.kept, report);
 }

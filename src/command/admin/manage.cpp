@@ -89,6 +89,8 @@ int reload_keys_command(const Settings& settings, const Report& report) {
              ", under a former key: " + text(answer.value(), "sessions_of_former_keys") +
              ", not encrypted: " + text(answer.value(), "sessions_in_clear");
   }
+  for (const json& id : member(answer.value(), "removed_ids"))
+    lines += "\nthe key with id " + id.dump() + " has left the file, and ends at all nodes";
   for (const json& node : member(answer.value(), "nodes_with_other_keys"))
     lines += "\nnode " + node.dump() + " has other keys: copy the file, and run this command there";
   for (const json& id : member(answer.value(), "revoked_ids"))

@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
@@ -27,6 +28,8 @@
 
 namespace driftlock::cli {
 namespace {
+
+constexpr const char* kUnlockedName = "unlocked";
 
 using nlohmann::json;
 
@@ -217,6 +220,38 @@ void change_lapsed(const DetachedLock& lock, const Change& change) {
   if (text.empty() || !write_state(path, text).ok()) unlink(path.c_str());
 }
 
+// The file `unlocked` has a line for each of the last jobs that have ended a hold. Such a job may
+// call `unlock` again, as from a trap, when the next job has the lock.
+std::vector<std::string> read_unlocked() {
+  std::ifstream file(existing_path(places(), kUnlockedName));
+  return std::views::istream<std::string>(file) | std::ranges::to<std::vector>();
+}
+
+std::string unlocked_line(const DetachedLock& lock, const std::string& process) {
+  return process + "/" + std::to_string(TextHash().add(lock.key).value() + lock.namespace_id);
+}
+
+void note_unlocked(const DetachedLock& lock) {
+  constexpr std::size_t kLinesMax = 256;
+  const Result<std::string> place = place_to_write();
+  if (lock.taker.empty() || !place.ok()) return;
+  const std::string newest = unlocked_line(lock, lock.taker.front());
+  std::string text = newest + "\n";
+  for (const std::string& line : read_unlocked() | std::views::take(kLinesMax)) {
+    if (line != newest) text += line + "\n";
+  }
+  static_cast<void>(write_state(place.value() + "/" + kUnlockedName, text));
+}
+
+// Whether a process between this command and the job that has `current` has ended a hold before.
+bool has_unlocked(const Lineage& caller, const DetachedLock& current) {
+  const std::vector<std::string> lines = read_unlocked();
+  return std::any_of(caller.begin(), std::ranges::find_first_of(caller, current.taker),
+                     [&](const std::string& process) {
+                       return std::ranges::contains(lines, unlocked_line(current, process));
+                     });
+}
+
 // `token`: 0 for any hold of the lock.
 void remove_states(const DetachedLock& lock, std::uint64_t token) {
   std::vector<std::string> directories = places();
@@ -251,8 +286,7 @@ Result<std::string> save_detached(const DetachedLock& lock) {
   const Lineage taker = lock.taker.empty() ? own_lineage() : lock.taker;
   if (const Result<DetachedLock> before = load_detached(lock.namespace_id, lock.key, lock.server);
       before.ok() && before->server == lock.server && before->token != lock.token) {
-    change_lapsed(lock,
-                  [&](LapsedHolds& lapsed) { lapsed.add(before->token, before->taker, taker); });
+    change_lapsed(lock, [&](LapsedHolds& lapsed) { lapsed.add(before->token, before->taker); });
   }
   remove_states(lock, 0);
   const std::string path = place.value() + "/" + free_name(places(), lock);
@@ -289,16 +323,19 @@ Result<DetachedLock> load_detached(std::uint16_t namespace_id, const std::string
 void forget_detached(const DetachedLock& lock) {
   const Descriptor turn = lock_states();
   remove_states(lock, lock.token);
+  note_unlocked(lock);
   change_lapsed(lock, [&lock](LapsedHolds& lapsed) { lapsed.remove(lock.token); });
 }
 
 MeantHold find_meant_hold(const DetachedLock& current, bool releases) {
   const Descriptor turn = lock_states();
+  const Lineage caller = own_lineage();
   MeantHold meant = MeantHold::kCurrent;
   change_lapsed(current, [&](LapsedHolds& lapsed) {
-    meant = lapsed.find_meant(own_lineage(), current.token, current.taker, releases);
+    meant = lapsed.find_meant(caller, current.token, current.taker, releases);
   });
-  return meant;
+  const bool is_repeated = !current.taker.empty() && has_unlocked(caller, current);
+  return meant == MeantHold::kCurrent && is_repeated ? MeantHold::kUnlocked : meant;
 }
 
 std::string unlock_line(std::uint16_t namespace_id, const std::string& key) {

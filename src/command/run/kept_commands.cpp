@@ -98,10 +98,14 @@ std::optional<int> refuse_for_earlier_hold(const DetachedLock& lock, const KeptS
                            " is not kept any more for this job: its --term ran out, and another "
                            "job has taken the lock since");
   }
-  return report.fail(kExitRefused, "ambiguous",
-                     "nothing was changed: an earlier job never unlocked " + key +
-                         ", and this command may be that job's; name the hold by the --handle that "
-                         "`lock --detach` has printed");
+  const std::string doubt =
+      meant == MeantHold::kUnlocked
+          ? "this job has unlocked it before, and another job has taken it"
+          : "an earlier job never unlocked it, and this command may be that job's";
+  return report.fail(
+      kExitRefused, "ambiguous",
+      key + " stays held: " + doubt + ". To mean the present hold, " +
+          (lock.handle.empty() ? "use `driftlock force-release`" : "give --handle " + lock.handle));
 }
 
 int has_ended(const DetachedLock& lock, const Report& report) {

@@ -62,10 +62,9 @@ std::string LapsedHolds::text() const {
   return lines;
 }
 
-// A program that takes the lock again knows that its earlier hold is over.
-void LapsedHolds::add(std::uint64_t token, const Lineage& taker, const Lineage& successor) {
+void LapsedHolds::add(std::uint64_t token, const Lineage& taker) {
   if (std::ranges::contains(holds_, token, &Hold::token)) return remove(token);
-  if (taker.empty() || successor.empty() || taker.front() == successor.front()) return;
+  if (taker.empty()) return;
   if (holds_.size() == kLapsedMax) holds_.erase(holds_.begin());
   holds_.push_back({token, now_ns_, taker});
 }
@@ -78,6 +77,14 @@ void LapsedHolds::remove(std::uint64_t token) {
 // later job, so the current hold is then not remembered.
 MeantHold LapsedHolds::find_meant(const Lineage& caller, std::uint64_t current_token,
                                   const Lineage& current_taker, bool releases) {
+  // A script that takes the lock again knows that its earlier hold is over. A program with several
+  // threads may run several jobs.
+  if (!caller.empty() && !current_taker.empty() && caller.front() == current_taker.front() &&
+      status_of(getppid()).value_or(ProcessStatus{}).threads == 1) {
+    std::erase_if(holds_, [&caller](const Hold& hold) {
+      return !hold.taker.empty() && hold.taker.front() == caller.front();
+    });
+  }
   const auto distance = [&caller](const Hold& hold) {
     return hold.taker.empty() ? PTRDIFF_MAX : generations_to(caller, hold.taker);
   };

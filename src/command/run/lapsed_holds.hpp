@@ -19,7 +19,7 @@ namespace driftlock::cli {
 using Lineage = std::vector<std::string>;
 [[nodiscard]] Lineage own_lineage();
 
-enum class MeantHold : std::uint8_t { kCurrent, kLapsed, kEither };
+enum class MeantHold : std::uint8_t { kCurrent, kLapsed, kEither, kUnlocked };
 
 class LapsedHolds {
  public:
@@ -28,8 +28,8 @@ class LapsedHolds {
   // Empty if there is no hold.
   [[nodiscard]] std::string text() const;
 
-  // The hold of `taker` is replaced by one of `successor`.
-  void add(std::uint64_t token, const Lineage& taker, const Lineage& successor);
+  // The hold of `taker` is replaced by another.
+  void add(std::uint64_t token, const Lineage& taker);
   void remove(std::uint64_t token);
   // `releases`: the caller's job sends no further command, so its hold is removed.
   [[nodiscard]] MeantHold find_meant(const Lineage& caller, std::uint64_t current_token,

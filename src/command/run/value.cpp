@@ -72,7 +72,7 @@ int value_command(const ValueSettings& settings, const Report& report) {
   if (settings.value && token == 0) {
     return report.fail(
         kExitUsage, "usage",
-        "--set works only within the command of a `driftlock run` or `lead` that holds " +
+        "--set works only within the command of a `driftlock run` or `lead` that holds the lock " +
             printable(settings.key));
   }
   if (const Status fits = check_value(settings.value.value_or("")); !fits.ok())

@@ -158,6 +158,7 @@ json log_level_answer(const json& question) {
 
 json reload_keys_answer(const NodeView& view) {
   const std::uint64_t ended_before = sum_of(view.lcores, &EngineGauges::sessions_withdrawn);
+  const std::shared_ptr<const Tenants> before = view.settings.tenants();
   const Status reloaded = view.reload_keys();
   if (!reloaded.ok()) return {{"error", reloaded.error().message}};
   compare_with_peers(view.for_settings());
@@ -170,7 +171,12 @@ json reload_keys_answer(const NodeView& view) {
   for (const auto& [id, key] : tenants->keys) {
     if (key.is_from_file && key.is_revoked) revoked.push_back(id);
   }
+  json removed = json::array();
+  for (const auto& [id, key] : before->keys) {
+    if (key.is_from_file && !tenants->keys.contains(id)) removed.push_back(id);
+  }
   return {{"reloaded", view.options.auth.keys_file},
+          {"removed_ids", std::move(removed)},
           {"revoked_ids", std::move(revoked)},
           {"nodes_with_other_keys", std::move(others)},
           {"sessions_of_former_keys", sum_of(view.lcores, &EngineGauges::sessions_of_former_keys)},

@@ -2,6 +2,7 @@
 
 usage: detached_test.py DRIFTLOCKD DRIFTLOCK [CASE...]
 """
+import concurrent.futures
 import shlex
 
 from harness import until
@@ -71,6 +72,26 @@ def case_a_late_job_leaves_the_next_hold_alone(service: Service) -> None:
     assert third.call("lock", "job", "--detach", "--term", "1h") == 0
     assert late.call("unlock", "job") == 1 and "another job" in late.shell.output and not service.grants()
     assert third.call("unlock", "job") == 0 and service.grants()
+
+
+def case_a_repeated_unlock_leaves_the_next_hold_alone(service: Service) -> None:
+    service.start()
+    first, second = Script(service), Script(service)
+    for one, other in (first, second), (second, first):
+        assert one.call("lock", "job", "--detach", "--term", "1h") == 0 and one.call("unlock", "job") == 0
+        assert other.call("lock", "job", "--detach", "--term", "1h") == 0
+        assert one.call("unlock", "job") == 1 and not service.grants()
+        assert other.call("unlock", "job") == 0 and service.grants()
+
+
+def case_threads_of_one_program_are_several_jobs(service: Service) -> None:
+    service.start()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pool.submit(service.ask, 1, "lock", "job", "--detach", "--term", "200ms").result()
+        service.ask(1, "lock", "job", "--detach", "--term", "1h", "--wait", "50s")
+        code, said = pool.submit(service.command, 1, "unlock", "job").result()
+    assert code == 1 and "stays held" in said and not service.grants(), said
+    assert service.command(1, "unlock", "--handle", said.split()[-1])[0] == 0 and service.grants()
 
 
 def case_a_job_may_take_its_lock_again(service: Service) -> None:

@@ -169,7 +169,10 @@ def case_a_key_that_one_node_removes_ends_everywhere(service: Service) -> None:
     for text, restarts, nodes in ((key_entry(), False, set()), (both, False, {1, 2}),
                                   (key_entry() + key_entry(2, CLUSTER_KEY[::-1]), False, set()), (both, True, {1, 2})):
         service.write("own", text)
-        service.restart(1) if restarts else service.ask(1, "reload-keys")
+        if restarts:
+            service.restart(1)
+        else:
+            assert ("id 2 has left the file" in service.site(1).call("reload-keys")) == (text == key_entry())
         until(f"the key works at {nodes}", lambda nodes=nodes: accepted_at() == nodes)
         assert service.grants()
 
