@@ -20,7 +20,7 @@ from python_holder import HOLDER, LOCKS, PACKAGE, check
 
 PROGRAMS = "src/node/driftlockd", "tests/integration/cluster_storm"
 WITH_GCC_16 = ("32c143c0",)  # the others were built by Debian's compiler
-WITHOUT_ENCRYPTION = ("80076e9",)
+WITHOUT_ENCRYPTION = "80076e9", "ae50181"  # the second lacks it for gossip
 WITHOUT_INQUIRIES = "80076e9", "ae50181"  # their nodes answer no question of a peer
 # Their Python client believes a node with an older slot map that redirects it to the dead owner: see docs/releases.md.
 WITH_STALE_REDIRECTS = "80076e9", "ae50181"
