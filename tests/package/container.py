@@ -20,7 +20,7 @@ def mount_volumes(image: pathlib.Path, pod: dict) -> None:
     for mount in pod["containers"][0]["volumeMounts"]:
         run("mount", "--mkdir", "-t", "tmpfs", "-o", f"gid={group},mode=2775", "none", f"{image}{mount['mountPath']}")
     run("mount", "-t", "proc", "proc", image / "proc")
-    run("chroot", image, "sh", "-c", "umask 337; driftlock keygen --name pod >/etc/driftlock/keys/keys.toml")
+    run("chroot", image, "sh", "-c", "cd /etc/driftlock/keys; driftlock keygen --name pod >keys.toml; chmod 440 *")
     for path in (image, image / "etc/driftlock/keys"):
         run("mount", "-o", "remount,bind,ro", path)
 
