@@ -191,6 +191,7 @@ def main():
         os.environ["DRIFTLOCK_OWN_MOUNTS"] = "1"
         os.execvp("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable,
                               *sys.argv])
+    os.environ.pop("DRIFTLOCK_LIBRARY", None)  # each way to install Python's client must bring the library
     top, build = (pathlib.Path(path).resolve() for path in sys.argv[1:])
     with tempfile.TemporaryDirectory(prefix="dlroot") as folder:
         with Root(folder) as root:
