@@ -25,7 +25,7 @@ class Host:
         self.config = folder / "driftlockd.toml"
         self.keys = folder / "keys.toml"
         self.state = folder / "state"
-        self.keys.write_text(subprocess.run([self.program, "keygen"], check=True, text=True,
+        self.keys.write_text(subprocess.run([self.program, "keygen", "--write", "0"], check=True, text=True,
                                             capture_output=True).stdout)
         self.keys.chmod(0o600)
         self.state.mkdir(mode=0o700)
