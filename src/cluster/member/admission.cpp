@@ -84,7 +84,9 @@ bool Admission::doubts_clock() const {
 // news tell which map, epochs and renewal it knows. Or its record only looks old, because this
 // clock is ahead: then its news or its next renewal show by how much.
 bool Admission::listens(const ClockReading& now) const {
-  const Nanoseconds span_ns = options_.ownership_ns + (doubts_clock() ? options_.quiet_ns() : 0);
+  // A node without a past makes all slots wait if it hears nobody, so it listens for longer too.
+  const bool is_patient = doubts_clock() || joining_.unknown_leases_end(now) != kLongAgo;
+  const Nanoseconds span_ns = options_.ownership_ns + (is_patient ? options_.quiet_ns() : 0);
   if (past_.restore_is_waited_out || now.tai.earliest > saturating_add(joining_.read_at(), span_ns))
     return false;
   return doubts_clock() || std::ranges::any_of(peers_, [&](const auto& each) {
@@ -130,10 +132,18 @@ bool Admission::has_peer_elsewhere() {
   return true;
 }
 
-// A living owner has either run all along, or has allowed for lost tokens when it joined.
+// A living owner has either run all along, or has allowed for lost tokens when it joined. Promises
+// carry its lease past the written one, so it also lives if it has told of the renewal on record,
+// or has renewed while this node listened.
 bool Admission::finds_service_running(const ClockReading& now) const {
   return std::ranges::any_of(peers_, [&](const auto& each) {
-    return seems_alive(each.second, now) && map_.count_of(each.first) != 0;
+    const auto& [id, peer] = each;
+    const bool renews = view_.told_renewals().is_on_record(id, peer) ||
+                        peer.record.earliest_lease_end() > joining_.read_at();
+    const bool is_carried =
+        renews && !past_.restore_is_waited_out &&
+        now.estimate_ns < saturating_add(peer.record.lease_end_tai_ns, peer.record.grace_ns);
+    return (seems_alive(peer, now) || is_carried) && map_.count_of(id) != 0;
   });
 }
 

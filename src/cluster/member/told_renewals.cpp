@@ -24,14 +24,19 @@ std::int64_t ToldRenewals::revision_of(NodeId node) const {
   return found == told_.end() ? 0 : found->second.revision;
 }
 
+bool ToldRenewals::is_on_record(NodeId node, const PeerState& peer) const {
+  const std::int64_t revision = revision_of(node);
+  return revision != 0 && peer.mod_revision >= revision &&
+         peer.record.lease_end_tai_ns > told_.at(node).renewed_at_ns;
+}
+
 std::optional<NodeId> ToldRenewals::find_elsewhere(const Voters& voters, const Peers& peers,
                                                    Nanoseconds since_ns) {
   std::optional<NodeId> found;
   for (auto& [id, told] : told_) {
     if (told.revision == 0 || told.renewed_at_ns <= since_ns) continue;
     const auto peer = peers.find(id);
-    const bool is_shown = peer != peers.end() && peer->second.mod_revision >= told.revision &&
-                          peer->second.record.lease_end_tai_ns > told.renewed_at_ns;
+    const bool is_shown = peer != peers.end() && is_on_record(id, peer->second);
     told.was_elsewhere = !is_shown;
     if (!is_shown && voters.contains(id)) found = id;
   }

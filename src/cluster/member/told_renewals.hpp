@@ -37,6 +37,8 @@ class ToldRenewals {
   }
   // The coordinator has that node's record in this revision or a later one; 0: nothing was told.
   [[nodiscard]] std::int64_t revision_of(NodeId node) const;
+  // Whether the peer has told of a renewal as a member, and its record shows that renewal.
+  [[nodiscard]] bool is_on_record(NodeId node, const PeerState& peer) const;
   // A voter that has renewed at another coordinator after `since_ns`. Its silence changes nothing:
   // it may be cut off, and serve on.
   [[nodiscard]] std::optional<NodeId> find_elsewhere(const Voters& voters, const Peers& peers,

@@ -273,6 +273,33 @@ TEST(ClusterMember, ARestartedNodeTakesItsOwnSlotsUnderANewEpoch) {
   EXPECT_GE(world.member(0).map().slots[5].fresh_after_tai_ns(), world.now_ns);
 }
 
+// An idle cluster renews its records seldom, so they look ended for most of the time.
+TEST(ClusterMember, AnEmptyNodeMakesNoSlotOfARunningClusterWait) {
+  constexpr Nanoseconds kWaitNs = 120 * kSecond;
+  for (const Nanoseconds unheard_ns : {Nanoseconds{0}, 300 * kMillisecond, 3 * kSecond}) {
+    for (Nanoseconds later_ns = 0; later_ns < kSecond; later_ns += 170 * kMillisecond) {
+      ClusterWorld world(4);
+      ClusterWorld::Node& added = world.node(3);
+      added.running = false;
+      settle(world);
+      world.run(later_ns);
+      added.member.reset();
+      added.unknown_leases_ns = kWaitNs;
+      added.reaches_peers = false;
+      world.start(3);
+      world.run(unheard_ns);
+      added.reaches_peers = true;
+      ASSERT_TRUE(world.run(10 * kSecond,
+                            [&] {
+                              return settled(world, {0, 1, 2, 3});
+                            }))
+          << later_ns << " " << unheard_ns;
+      for (const SlotEntry& slot : world.member(0).map().slots)
+        ASSERT_LT(slot.leases_until_tai_ns, world.now_ns + kWaitNs / 2) << later_ns;
+    }
+  }
+}
+
 // Everything that may fail does, at random: check() looks at each step that no slot has two owners,
 // that epochs rise, and that no horizon is forgotten.
 class ClusterStorm : public ::testing::TestWithParam<int> {};

@@ -26,6 +26,7 @@ class ClusterWorld {
     std::uint64_t map_seen = 0;
     Nanoseconds disk_ns = kLongAgo;            // the horizon there
     Nanoseconds term_ns = 200 * kMillisecond;  // that its clients ask for
+    Nanoseconds unknown_leases_ns = 0;         // not 0: it starts with an empty state directory
     bool running = true;                       // false: stopped or dead
     bool reaches_store = true;
     bool reaches_peers = true;
@@ -79,11 +80,11 @@ class ClusterWorld {
                     node.epoch_seen,
                     node.map_seen,
                     0,
-                    0,
+                    node.unknown_leases_ns,
                     node.member ? node.member->tenure().quorum().voters() : Voters{},
                     {},
                     0,
-                    false,
+                    node.unknown_leases_ns != 0,
                     false,
                     node.member ? node.member->service().number() : 0},
         [this, index] { return reading(nodes_[index]); }, [this] { return now_ns; });
