@@ -21,7 +21,7 @@ struct ClientEnvironment {
   Telling telling;
   std::string warning;  // why the settings file is ignored
 };
-// What the program's code has chosen.
+// The settings that the program passes in its code.
 struct ChosenSettings {
   std::string server{};
   std::string key_file{};

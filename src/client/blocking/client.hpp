@@ -238,7 +238,7 @@ class Client {
   // Like begin_close(), but the sessions close at once, which releases all locks.
   void abandon_work();
   [[nodiscard]] bool is_closing() const;
-  // What a program is told of a lock without Work. Takes no mutex.
+  // The standing of a lock that has no Work. Takes no mutex.
   [[nodiscard]] client::Standing standing_of(client::LockView& view, Nanoseconds now_ns);
   // Call it before the acquire for work with this grace. It lengthens the term if the grace needs
   // that, and then waits for the node's answer. If the node refuses, it returns the longest grace

@@ -15,7 +15,7 @@
 
 namespace driftlock::client {
 
-// What becomes of acquires: they go out, wait in the client, or end as kSessionLost.
+// Whether new acquires are sent, wait in the client, or end as kSessionLost.
 enum class AdmissionState : std::uint8_t { kOpen, kPaused, kShut };
 
 class Operations {

@@ -16,7 +16,7 @@ USUAL_GRACE_NS = 1000 * MS
 
 
 class Admission(enum.Enum):
-    """What becomes of acquires: they go out, wait in the client, or end as SESSION_ENDED."""
+    """Whether new acquires are sent, wait in the client, or end as SESSION_ENDED."""
     OPEN, PAUSED, SHUT = range(3)
 
 
