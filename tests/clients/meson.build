@@ -28,7 +28,7 @@ usual_scenarios = scenarios_test + ['table', 'resuming', 'restart']
 test('scenarios', python, args: usual_scenarios, depends: workers,
   env: client_environment, kwargs: long_test, timeout: 900)
 copied_random = shared_module('copied_random', 'worker/copied_random.c')
-foreach name : ['ordinary', 'precedence']
+foreach name : ['old_node', 'ordinary', 'precedence']
   test(name, python, args: [files(name + '_test.py'), driftlockd, driftlock_exe], depends: [workers, copied_random],
     env: client_environment, kwargs: long_test, timeout: 900)
 endforeach

@@ -43,13 +43,16 @@ class Path(contextlib.ExitStack):
                 if key.data:
                     if len(data) == ERROR_BYTES:
                         self.errors.append((data, key.data))
-                    self._front.sendto(data, key.data)
+                    self._front.sendto(self.answer_for_client(data), key.data)
                     continue
                 if sender not in self._backs:
                     self._backs[sender] = self._socket(sender)
                     self.first_requests.append(data)
                 self.asked_at = time.monotonic()
                 self._backs[sender].sendto(data, ("127.0.0.1", 4780))
+
+    def answer_for_client(self, data):
+        return data
 
     def repeat_errors(self):
         for error, client in 3 * self.errors:

@@ -82,7 +82,7 @@ func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*
 // Unlock each of them.
 func (c *Client) LockAll(ctx context.Context, names []string, options ...Option) ([]*Lock, error) {
 	locks, err := c.acquire(ctx, &operation{op: opAcquireGroup, waitNs: never}, names, options)
-	if errors.Is(err, ErrSeveralNodes) {
+	if errors.Is(err, errSeveralNodes) {
 		locks, err = c.lockSplitGroup(ctx, names, options)
 	}
 	if err != nil {

@@ -64,14 +64,7 @@ func (a *agentLink) isStuck(nowNs int64) bool {
 }
 
 func agentPath() string {
-	const path, formerPath = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"
-	if named := os.Getenv("DRIFTLOCK_AGENT"); named != "" {
-		return named
-	}
-	if unix.Access(path, unix.F_OK) == nil {
-		return path
-	}
-	return formerPath
+	return firstOf(os.Getenv("DRIFTLOCK_AGENT"), "/run/driftlock-agent/agent.sock")
 }
 
 func (a *agentLink) withdraw() {

@@ -319,7 +319,7 @@ func (c *core) renewed(s *session, r reply) {
 	if lostToken != 0 {
 		c.lockRevoked(lostToken)
 	}
-	if s.features&featureTellsHolds != 0 && !c.isClosing {
+	if !c.isClosing {
 		s.audit.session, s.audit.locking = s, c.locking
 		s.audit.compare(r, lostToken == 0 && r.mapVersion == c.router.slots.version)
 	}

@@ -135,7 +135,7 @@ func (e *earlyGrants) settle(g *earlyGrant) {
 	}
 	o := &operation{op: opRecall, claims: []claim{g.claim}, hold: g.hold}
 	if g.isTelling = true; g.isUsed {
-		o.op = opKeep
+		o.op = opAdvance
 	} else {
 		e.forget(g.hold) // an acquire may overtake a recall, which frees only what is unused
 	}

@@ -3,7 +3,7 @@ package driftlock
 var replyOK = reply{status: statusOK} // never changed
 
 // changesHold: these are asked in the session that has the hold.
-func changesHold(op uint8) bool { return op == opConvert || op == opKeep }
+func changesHold(op uint8) bool { return op == opConvert || op == opAdvance }
 
 // locking says what the operations on locks mean.
 //
@@ -33,7 +33,7 @@ func (k *locking) submit(o *operation) {
 	switch {
 	case acquires(o.op):
 		k.early.countAcquire(o, 1)
-	case o.op == opKeep:
+	case o.op == opAdvance:
 		k.changing[o.hold] = append([]*operation{o}, k.changing[o.hold]...)
 	case o.op == opConvert:
 		k.changing[o.hold] = append(k.changing[o.hold], o)
@@ -88,7 +88,7 @@ func (k *locking) maySend(o *operation) bool {
 	case acquires(o.op):
 		return k.early.makeWay(o.claims)
 	case changesHold(o.op):
-		return o.hold.attachment != nil && (o.op == opKeep || k.early.makeWay(o.claims)) && k.changing[o.hold][0] == o
+		return o.hold.attachment != nil && (o.op == opAdvance || k.early.makeWay(o.claims)) && k.changing[o.hold][0] == o
 	case o.op == opRecall && !k.holds.hasStayed(o.hold):
 		o.op = opRelease // its new owner takes it for an ordinary hold
 	}
@@ -116,7 +116,7 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 	}
 	switch o.op {
 	case opQuery:
-		if o.asksWho && o.attempt.link.session.features&featureNamesClients != 0 {
+		if o.asksWho {
 			r.body = make([]byte, pageBytes)
 		}
 		if o.waitNs != 0 {
@@ -142,7 +142,7 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 func newAcquire(o *operation, waitNs int64) *request {
 	r := &request{claim: o.claims[0]}
 	if o.op == opAcquireGroup {
-		r = newGroup(o.claims, o.attempt.link.session.features&featurePacksGroups != 0, waitNs)
+		r = newGroup(o.claims, waitNs)
 	} else {
 		fields := acquireRequest{permits: r.permits, permitsMax: r.permitsMax, waitNs: uint64(waitNs)}
 		if o.standsBy {
@@ -167,7 +167,7 @@ func (k *locking) answered(o *operation, l *link, r reply) {
 		k.takeGrants(o, l, r)
 		return
 	case isTextRequest(o.op):
-		if outcome := textOutcome(o, l, r); !k.values.goesOn(o, r) && outcome != nil {
+		if outcome := textOutcome(o, r); !k.values.goesOn(o, r) && outcome != nil {
 			k.operations.finish(o, outcome)
 		}
 		return

@@ -10,6 +10,9 @@ import (
 const (
 	openRetryNs = 100 * ms
 	opensMax    = 30 // then a new opening follows, with the key that the client has by now
+
+	requiredFeatures = featureSeparateHolds | featureNamesClients | featurePacksGroups | featureParksWaits |
+		featureTellsHolds | featureReclaimsMany | featureHearsAgents | featureKeepsLocks | featureResumesHolds
 )
 
 // An opening is the handshake by which a session begins. docs/protocol.md, "Opening a session".
@@ -105,10 +108,8 @@ func (o *opening) sealer(h header, answer openReply) (sealer, error) {
 		return nil, status
 	case h.errorNs == unknownError:
 		return nil, ErrClockLost
-	case features&featureSeparateHolds == 0 || (o.key.encrypt && features&featureEncrypts == 0):
-		return nil, errors.New("the node is too old for the Go client: upgrade it")
-	case o.env.resumeWithinNs != 0 && features&featureResumesHolds == 0:
-		return nil, errors.New("the node cannot resume locks: this client needs a newer node")
+	case features&requiredFeatures != requiredFeatures || (o.key.encrypt && features&featureEncrypts == 0):
+		return nil, ErrOldNode
 	case answer.slots < 2:
 		return nil, errors.New("the node gives a session fewer than 2 request slots")
 	}

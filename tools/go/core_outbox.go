@@ -17,7 +17,7 @@ func lineOf(c *call) lineName { return lineName{c.names[0], c.op == opConvert} }
 //
 // Waits stand in one line for each lock. A wait leaves its line once the node has queued or answered it, so waits reach
 // the node's queue in order. If waits fill their share of the request slots, further acquires are parked at the
-// node. Groups, upgrades and waits at older nodes cannot be parked: their lines take turns to poll.
+// node. Groups and upgrades cannot be parked: their lines take turns to poll.
 type outbox struct {
 	unnumbered, upkeep, tries ordered[*call]
 	lines                     map[lineName]*ordered[*call] // none is empty
@@ -169,7 +169,7 @@ func (o *outbox) admitWait(c *call, s *session) bool {
 		}
 	}
 	o.ready.remove(lineOf(c))
-	if c.op == opAcquire && s.features&featureParksWaits != 0 {
+	if c.op == opAcquire {
 		c.isPoll, c.mayPark = false, waiting >= len(s.slots)-2 || waiting >= len(s.slots)/2
 		return true
 	}

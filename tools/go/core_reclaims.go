@@ -61,16 +61,12 @@ func (s *holds) prepare(b *batch) *request {
 	added, r := b.holds, &request{}
 	b.holds, b.room, b.slots, s.dueNs = nil, 0, s.router.slots, least(s.dueNs, keptUntilNs)
 	for _, h := range added {
-		switch {
-		case h.reclaim != b || s.env.lostAtNs(h.looseNs) <= s.env.nowNs:
-		case b.holds != nil && b.link.session.features&featureReclaimsMany == 0:
-			h.withdrawReclaim()
-			s.newBatch(h, b.link)
-		default:
-			h.looseNs, h.wasShown, b.holds = least(h.looseNs, keptUntilNs), true, append(b.holds, h)
-			if r.body = appendReclaimEntry(r.body, h); h.looseNs <= s.env.nowNs {
-				b.flags, r.flags = flagResumes, flagResumes
-			}
+		if h.reclaim != b || s.env.lostAtNs(h.looseNs) <= s.env.nowNs {
+			continue
+		}
+		h.looseNs, h.wasShown, b.holds = least(h.looseNs, keptUntilNs), true, append(b.holds, h)
+		if r.body = appendReclaimEntry(r.body, h); h.looseNs <= s.env.nowNs {
+			b.flags, r.flags = flagResumes, flagResumes
 		}
 	}
 	switch len(b.holds) {

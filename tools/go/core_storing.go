@@ -4,11 +4,7 @@ package driftlock
 
 func isTextRequest(op uint8) bool { return op >= opKeepFor && op <= opList }
 
-// newTextRequest gives an older node no More records, which it would take for requests. It answers bad_request.
 func newTextRequest(o *operation, env *environment) *request {
-	if o.attempt.link.session.features&featureKeepsLocks == 0 {
-		return &request{}
-	}
 	fields := textRequest{textBytes: uint16(len(o.text)), token: o.token, argument: o.argument}
 	if o.op == opKeepFor {
 		passedNs := int64(float64(env.nowNs-o.waitUntilNs) * (1 - env.drift))
@@ -22,14 +18,11 @@ func newTextRequest(o *operation, env *environment) *request {
 }
 
 // textOutcome returns nil if the operation is to be asked again.
-func textOutcome(o *operation, l *link, r reply) *reply {
+func textOutcome(o *operation, r reply) *reply {
 	switch {
-	case l.session != nil && l.session.features&featureKeepsLocks == 0:
-		return &reply{status: ErrOldNode}
 	case r.status == ErrNotStored:
-		if o.unstored = &r; decodeStoreReply(r.record[:]).obstacle != obstacleOlderNode {
-			return nil
-		}
+		o.unstored = &r
+		return nil
 	case r.status == statusNotHeld && o.op == opEndKept && o.unstored != nil:
 		return &reply{status: statusOK}
 	case r.status == statusOK:

@@ -199,9 +199,6 @@ func TestNoChangedBytePassesTheSignature(t *testing.T) {
 
 func TestAnUnstoredValueFollowsItsLock(t *testing.T) {
 	s := newScript()
-	for _, node := range s.nodes {
-		node.session.features = featureKeepsLocks
-	}
 	var unstored reply
 	storeReply{obstacle: obstacleEtcd}.put(unstored.record[:])
 	isTold := false

@@ -11,11 +11,11 @@ type will struct {
 	nodes []netip.AddrPort
 }
 
-// willOf returns nil if no session is open at a node that hears agents.
+// willOf returns nil if no session is open.
 func willOf(c *core) (w *will) {
 	nodes := join(c.router.slots.serving)
 	for _, l := range c.router.links {
-		if l.session == nil || l.session.features&featureHearsAgents == 0 {
+		if l.session == nil {
 			continue
 		}
 		if !among(l.address, nodes...) {

@@ -32,14 +32,13 @@ var (
 	ErrClosed = errors.New("the client is closed")
 	// ErrInUse says that a closed client keeps locks, because the program has not unlocked them yet.
 	ErrInUse = errors.New("locks stay taken until their Unlock, or until Abandon")
-	// ErrSeveralNodes says that no one node serves all locks of a group.
-	//
-	// Deprecated: LockAll takes such a group too, and no call returns this error.
-	ErrSeveralNodes = errors.New("the locks are on several nodes: NameBeside gives names that stay together")
 	// ErrNoAnswer says that no node answered within Config.Timeout.
 	ErrNoAnswer = errors.New("no answer: UDP does not reach the node, or the node does not know this key. `driftlock status` " +
 		"at the node names the keys that it has refused")
 )
+
+// errSeveralNodes tells LockAll that no one node serves all locks of the group.
+var errSeveralNodes = errors.New("the locks are on several nodes")
 
 // The remedies that are appended to the most common errors of set-up.
 const (
@@ -66,15 +65,14 @@ var meanings = map[Status]string{
 	ErrNotReady:     "the node is not ready: leases from before its start may still run",
 	ErrDeadlock:     "another holder waits for the same upgrade: one of the two must unlock",
 	ErrQuota:        "the quota of this client or namespace is used up",
-	ErrOldNode:      "this call needs a newer node",
+	ErrOldNode:      "the node is too old for this client: upgrade it to 0.2.0 or later",
 	ErrNotStored:    "the node has not stored it",
 	ErrTooLong:      "the lock cannot be kept for so long",
 }
 
 var obstacles = map[uint8]string{
-	obstacleDisk:      ": it cannot write to its state directory",
-	obstacleEtcd:      ": it cannot write to etcd",
-	obstacleOlderNode: ": the cluster has a node that is too old for kept locks",
+	obstacleDisk: ": it cannot write to its state directory",
+	obstacleEtcd: ": it cannot write to etcd",
 }
 
 func (s Status) Error() string {
@@ -94,7 +92,7 @@ func (s Status) asError() error {
 	case statusSessionEnded:
 		return ErrClosed
 	case statusWrongOwner:
-		return ErrSeveralNodes
+		return errSeveralNodes
 	}
 	return s
 }

@@ -214,7 +214,7 @@ func (c *Client) Watch(ctx context.Context, name string) <-chan State {
 			if err != nil && !mayPass(err) {
 				return
 			}
-			if filter.trouble != nil || filter.last.change == 0 { // an older node pushes nothing
+			if filter.trouble != nil || filter.last.change == 0 { // 0: the node's table of watched locks is full
 				sleep(ctx, retryPause)
 			}
 		}

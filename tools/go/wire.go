@@ -73,14 +73,14 @@ func with(fields ...layout) request { return request{fields: fields} }
 
 func (r *request) add(fields layout) { r.fields = append(r.fields, fields) }
 
-// newGroup leaves room for the grants. With mayPack, every group fits one datagram.
-func newGroup(members []claim, mayPack bool, waitNs int64) *request {
+// newGroup leaves room for the grants. Every group fits one datagram.
+func newGroup(members []claim, waitNs int64) *request {
 	r := with(acquireGroupRequest{lockCount: uint16(len(members)), waitNs: uint64(waitNs)})
 	for _, c := range members {
 		name := groupName{namespaceID: c.namespace, mode: c.mode, keyLength: uint8(len(c.key))}
 		r.body = append(appendLayout(r.body, groupNameBytes, name), c.key...)
 	}
-	if mayPack && len(r.body) > pageBytes {
+	if len(r.body) > pageBytes {
 		r.flags, r.key, r.body = flagNamesInKey, string(r.body[:keyBytesMax]), r.body[keyBytesMax:]
 	}
 	if room := (len(members) + grantsARecord - 1) / grantsARecord * bodyBytes; len(r.body) < room {

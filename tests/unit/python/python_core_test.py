@@ -1,15 +1,16 @@
 """The Python client's core against scripted nodes: the order of its requests, and whom it asks."""
 
+import itertools
 import random
 import struct
 import unittest
 
-from driftlock import highway, wire
+from driftlock import highway, protocol, wire
 from driftlock.core.context import MS, NEVER, Context, Settings
 from driftlock.core.core import Core
 from driftlock.core.hold import Claim
 from driftlock.core.lease import Lease
-from driftlock.core.opening import Opened
+from driftlock.core.opening import REQUIRED_FEATURES, Opened
 from driftlock.core.operation import Operation
 from driftlock.core.slot_map import SlotMap
 from driftlock.keys import ClientKey
@@ -22,7 +23,7 @@ KEY, SLOTS, TERM_NS, TOKEN = bytes(32), 16, 9000 * MS, (1 << 40) + 1
 class Scripted(unittest.TestCase):
     def setUp(self):
         self.core = Core(Context(Settings(), [FIRST], lambda: ClientKey(1, KEY), random.Random(1).randbytes, bytes(8)))
-        self.now_ns, self.nonces = 0, {}
+        self.now_ns, self.nonces, self.places = 0, {}, itertools.count(1)
         self.open(FIRST)
         self.open(SECOND)
         self.move(FIRST)
@@ -30,15 +31,15 @@ class Scripted(unittest.TestCase):
     def open(self, node, epoch=1):
         lease = Lease(0, wire.Header(Kind.REPLY, 0, 0, self.now_ns, 0, 0, 1, 0, epoch), self.now_ns, self.now_ns)
         lease.extend(self.now_ns + TERM_NS)
-        reply = wire.OpenReply(Status.OK, SLOTS, node[1], b"", b"", TERM_NS, 0, wire.SEPARATE_HOLDS)
+        reply = wire.OpenReply(Status.OK, SLOTS, node[1], b"", b"", TERM_NS, 0, REQUIRED_FEATURES)
         self.core.router.link_to(node)._take_opening(Opened(reply, KEY, epoch, lease, self.core.context.key(), 1))
 
     def move(self, owner):
         version, self.core.router.wants_map = self.core.router.map.version + 1, False
         self.core.router._take_map(SlotMap(version, [owner] * 1024, [version] * 1024))
 
-    def ask(self, key=b"a", wait_ns=0, mode=Mode.EXCLUSIVE):
-        operation = Operation(Op.ACQUIRE, (Claim((0, key), 0, mode),), wait_ns=wait_ns, on_done=lambda _: None)
+    def ask(self, key=b"a", wait_ns=0, op=Op.ACQUIRE):
+        operation = Operation(op, (Claim((0, key), 0),), wait_ns=wait_ns, on_done=lambda _: None)
         self.core.submit(operation)
         return operation
 
@@ -49,7 +50,10 @@ class Scripted(unittest.TestCase):
         self.core.step()
         new = []
         for to, data in self.core.context.datagrams:
-            for request in (wire.parse_request(record) for record, _ in wire.replies(data[48:-16])):
+            for record, more in wire.replies(data[48:-16]):
+                request = wire.parse_request(record)
+                if request.op == Op.ACQUIRE_GROUP:
+                    request = request._replace(key=wire.parse_group(record + more)[0]["key"])
                 if to == node and request.op not in (Op.OPEN, Op.SLOT_MAP) and (node, request) not in self.nonces:
                     self.nonces[node, request] = wire.HEADER.unpack_from(data)[5]
                     new.append(request)
@@ -65,8 +69,8 @@ class Scripted(unittest.TestCase):
         signed += struct.pack("<BQ87x", Op.MORE, token)
         self.core.receive(signed + highway.mac(KEY, signed))
 
-    def hold(self, key=b"a", token=TOKEN, mode=Mode.EXCLUSIVE):
-        operation = self.ask(key, mode=mode)
+    def hold(self, key=b"a", token=TOKEN):
+        operation = self.ask(key)
         self.answer(*self.sent(), token=token)
         return operation
 
@@ -78,7 +82,10 @@ class Scripted(unittest.TestCase):
         keys = []
         while requests := self.sent(after_ns=1):
             for request in requests:
-                self.answer(request, Status.QUEUED if request.argument else Status.BUSY)
+                if request.flags & protocol.MAY_PARK:
+                    self.answer(request, Status.PARKED, token=next(self.places))
+                else:
+                    self.answer(request, Status.QUEUED if request.argument else Status.BUSY)
             keys += [request.key for request in requests if request.argument]
         return keys
 
@@ -100,14 +107,22 @@ class Waits(Scripted):
     def test_a_crowd_at_one_lock_holds_up_no_other(self):
         for _ in range(1000):
             self.ask(b"hot", NEVER)
-        self.assertEqual(self.queue_all(), [b"hot"] * (SLOTS // 2))
+        self.assertEqual(self.queue_all(), [b"hot"] * 1000)
+        self.assertEqual(len(self.core.router.links[FIRST].session.calls), SLOTS // 2)  # the others are parked
         self.ask(b"other", NEVER)
         self.assertEqual(self.queue_all(), [b"other"])
 
-    def test_waits_without_a_request_slot_take_turns_to_poll(self):
+    def test_a_crowd_of_groups_holds_up_no_other_lock(self):
+        for _ in range(1000):
+            self.ask(b"hot", NEVER, Op.ACQUIRE_GROUP)
+        self.assertEqual(self.queue_all(), [b"hot"] * (SLOTS // 2))
+        self.ask(b"other", NEVER, Op.ACQUIRE_GROUP)
+        self.assertEqual(self.queue_all(), [b"other"])
+
+    def test_groups_without_a_request_slot_take_turns_to_poll(self):
         keys = [b"%d" % number for number in range(40)]
         for key in keys:
-            self.ask(key, NEVER)
+            self.ask(key, NEVER, Op.ACQUIRE_GROUP)
         polled = set(self.queue_all())
         self.assertEqual(len(polled), SLOTS - 2)
         for _ in keys:
@@ -116,11 +131,11 @@ class Waits(Scripted):
             self.answer(request, Status.BUSY)
         self.assertEqual(polled, set(keys))
 
-    def test_a_wait_that_ends_without_a_request_slot_gets_a_try(self):
+    def test_a_group_that_ends_without_a_request_slot_gets_a_try(self):
         for _ in range(SLOTS):
-            self.ask(b"hot", NEVER)
-        self.core.cancel(self.ask(b"hot", MS))
-        timed = self.ask(b"hot", MS)
+            self.ask(b"hot", NEVER, Op.ACQUIRE_GROUP)
+        self.core.cancel(self.ask(b"hot", MS, Op.ACQUIRE_GROUP))
+        timed = self.ask(b"hot", MS, Op.ACQUIRE_GROUP)
         self.queue_all()
         request, = self.sent(after_ns=MS)
         self.answer(request, Status.BUSY)
@@ -167,8 +182,9 @@ class Moves(Scripted):
         self.assertEqual([each.op for each in self.sent(SECOND, 10 * MS)], [Op.RECLAIM])
 
     def test_no_more_reclaims_are_sent_than_there_are_request_slots(self):
-        for number in range(40):
-            self.hold(b"%d" % number, TOKEN + number)
+        for number in range(400):  # a reclaim has room for 14 such names
+            self.hold(b"%064d" % number, TOKEN + number)
+            self.core.context.datagrams.clear()
         self.move(SECOND)
         self.assertEqual([each.op for each in self.sent(SECOND)], [Op.RECLAIM] * (SLOTS - 1))
 
@@ -276,17 +292,6 @@ class Copies(Scripted):
         self.assertEqual(self.core.context.identity, before)
         self.sent(after_ns=2 * TERM_NS)
         self.assertNotEqual(self.core.context.identity, before)
-
-
-class NodeWithoutSeparateHolds(Scripted):
-    def test_readers_share_one_hold_and_a_writer_is_refused(self):
-        self.core.context.separate_holds = False
-        first, second = self.hold(mode=Mode.SHARED), self.ask(mode=Mode.SHARED)
-        self.assertEqual((second.holds, self.ask().reply.status), (first.holds, Status.BUSY))
-        self.release(first)
-        self.assertEqual(self.sent(), [])
-        self.release(second)
-        self.assertEqual([each.op for each in self.sent()], [Op.RELEASE])
 
 
 if __name__ == "__main__":

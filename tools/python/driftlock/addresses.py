@@ -78,14 +78,14 @@ class OwnerAddresses:
         self._first = node
 
     def learn(self, word: int, ipv6: bytes) -> Endpoint | None:
-        """Records an owner from a map. `ipv6` is empty if its node is too old to have one."""
+        """Records an owner from a map."""
         if word == 0:
             return None
         if any(ipv6) and self._wants_ipv6(word):
             host, port = ipv6_endpoint(ipv6, word & 0xFFFF)
             interface = "".join(self._first[0].partition("%")[1:]) if host.startswith("fe80:") else ""
             self._mapped[word] = host + interface, port
-        elif ipv6 or word not in self._mapped:
+        else:
             self._mapped[word] = wire.endpoint_of(word)
         return self._mapped[word]
 

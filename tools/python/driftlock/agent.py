@@ -14,14 +14,14 @@ from .core.core import Core
 from .core.will import will_of
 
 _CHECK_NS = 500 * MS
-_PATH, _FORMER_PATH = "/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"
+_PATH = "/run/driftlock-agent/agent.sock"
 
 
 def agent_path() -> str:
     """The agent's socket, or "none"."""
     if not system.IS_LINUX:
         return "none"
-    return os.environ.get("DRIFTLOCK_AGENT") or (_PATH if os.path.exists(_PATH) else _FORMER_PATH)
+    return os.environ.get("DRIFTLOCK_AGENT") or _PATH
 
 
 def _packed(node: Endpoint) -> bytes:
@@ -30,7 +30,7 @@ def _packed(node: Endpoint) -> bytes:
 
 
 def _will_of(core: Core) -> bytes:
-    """Empty if no session is open at a node that hears agents."""
+    """Empty if no session is open."""
     will = will_of(core.context, core.router)
     return will.head.pack() + b"".join(map(_packed, will.nodes)) if will else b""
 

@@ -304,8 +304,8 @@ class Client:
         modes = {key: lock_mode(each) for key, each in
                  (dict(keys) if isinstance(keys, dict) else dict.fromkeys(keys, mode)).items()}
         wait_ns = duration_ns(wait, "wait")
-        if not 1 <= len(modes) <= wire.GROUP_MAX:
-            raise DriftlockError(f"a group has 1 to {wire.GROUP_MAX} keys, not {len(modes)}")
+        if not 1 <= len(modes) <= protocol.GROUP_KEYS_MAX:
+            raise DriftlockError(f"a group has 1 to {protocol.GROUP_KEYS_MAX} keys, not {len(modes)}")
         runner = current_runner()
         if any(self._custody.grants.own(name_bytes(key), runner) for key in modes):
             raise Refused(repr(list(modes)), Status.MODE_CONFLICT,

@@ -38,7 +38,7 @@ _SILENT = ("UDP does not reach the node, or the node does not know this key. `dr
            " keys that it has refused")
 _REFUSALS = {Status.BAD_REQUEST: "it says bad request; is its limits.slots_per_session below 2?",
              Status.DENIED: "it requires encryption, which needs the Python package `cryptography`, or libdriftlock",
-             Status.BAD_VERSION: "it is too old to encrypt, or to resume locks: this client needs a newer node"}
+             Status.BAD_VERSION: "the node is too old for this client: upgrade it to 0.2.0 or later"}
 
 
 class Share(weakref.ref[Any]):

@@ -116,7 +116,7 @@ def watch(next_change: Callable[[str, int, int], LockState], key: str) -> Iterat
         elif state.status != unknown:
             unknown = state.status
             yield state
-        if unknown or not state.ticket:  # an older node pushes nothing
+        if unknown or not state.ticket:  # without a ticket, the node's table of watched locks is full
             time.sleep(_PAUSE_S)
 
 

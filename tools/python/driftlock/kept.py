@@ -11,8 +11,7 @@ from .wire import Op, Reply, Status
 
 _HANDLE = re.compile(r"dlk1:([0-9]{1,5}):([0-9]{1,19}):([0-9a-fA-F]{16}):((?:[A-Za-z0-9._~/-]|%[0-9a-fA-F]{2}){1,64})")
 _OBSTACLES = {protocol.Obstacle.DISK: "the node cannot write to its state directory",
-              protocol.Obstacle.ETCD: "the node cannot write to etcd",
-              protocol.Obstacle.OLDER_NODE: "the cluster has a node that is too old for kept locks"}
+              protocol.Obstacle.ETCD: "the node cannot write to etcd"}
 
 
 class HoldName(NamedTuple):

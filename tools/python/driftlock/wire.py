@@ -3,18 +3,15 @@
 import hashlib
 import hmac
 import struct
-from struct import error as StructError  # noqa: F401
 from typing import NamedTuple
 
 from . import protocol
 from .highway import mac
-from .protocol import (KEY_BYTES_MAX, MAC_BYTES, NO_SLOT, RECORD_BYTES, SEPARATE_HOLDS, UNKNOWN_ERROR,  # noqa: F401
+from .protocol import (KEY_BYTES_MAX, MAC_BYTES, NO_SLOT, RECORD_BYTES, UNKNOWN_ERROR,  # noqa: F401
                        Kind, Mode, Op, Reply, Status)
 
 HEADER = struct.Struct("<4s" + protocol.HEADER_LAYOUT.format[2:])  # with the magic as bytes
 _STAMP_SOURCE_AT = 41
-RECORDS_MAX = protocol.OPS_SENT_MAX
-GROUP_MAX = protocol.GROUP_KEYS_MAX
 BODY_BYTES = RECORD_BYTES - 1
 _GRANTS_A_RECORD = BODY_BYTES // protocol.GRANT_LAYOUT.size
 
@@ -91,13 +88,13 @@ def continued(text, count=0):
     return b"".join(protocol.More(body=text[i * BODY_BYTES:(i + 1) * BODY_BYTES]).pack() for i in range(count))
 
 
-def group_request(members, may_pack=False, flags=0, *, argument=0, **fields):
+def group_request(members, flags=0, *, argument=0, **fields):
     """An acquire of several locks and the records that name them. `members`: dicts of namespace_id, mode
     and key. `fields`: of an AcquireGroupRequest; `argument` is its wait_ns, too."""
     names = b"".join(protocol.GroupName(member["namespace_id"], member["mode"], len(member["key"])).pack() +
                      member["key"] for member in members)
     key = b""
-    if may_pack and len(names) > (RECORDS_MAX - 1) * BODY_BYTES:
+    if len(names) > (protocol.OPS_SENT_MAX - 1) * BODY_BYTES:
         key, names, flags = names[:KEY_BYTES_MAX], names[KEY_BYTES_MAX:], flags | protocol.NAMES_IN_KEY
     if "waiting_since_ns" in fields:  # see RepeatedWaitRequest
         fields["predicted_release_ns"] = fields.pop("waiting_since_ns")

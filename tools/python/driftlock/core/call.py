@@ -95,10 +95,10 @@ class Call:
     def stands_in_line(self) -> bool:
         return self.waits and not self.place and self.op != Op.QUERY
 
-    def encode(self, fields: Fields, may_pack: bool) -> bytes:
+    def encode(self, fields: Fields) -> bytes:
         fields = dict(fields, op=self.op, slot=self.slot, sequence=self.sequence)
         if self.op == Op.ACQUIRE_GROUP:
-            return bytes(wire.group_request(may_pack=may_pack, **fields))
+            return bytes(wire.group_request(**fields))
         text, count = fields.pop("text", b""), fields.get("more_count", 0)
         more = wire.continued(text, count) if text or count else b""
         if more:

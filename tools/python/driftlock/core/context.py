@@ -68,7 +68,6 @@ class Context:
     identity: bytes  # 8 random bytes, by which nodes know that sessions belong to one client
     now_ns: int = 0  # a local clock that never steps
     tai_ns: int = 0  # an estimate, for the nodes' statistics
-    separate_holds: bool = True  # false once a node has lacked that feature
     admission: Admission = Admission.OPEN
     has_changed_term: bool = False  # so renewals state it
     datagrams: list[tuple[Endpoint, bytes]] = field(default_factory=list)

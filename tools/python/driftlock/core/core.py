@@ -51,11 +51,8 @@ class Core:
     def release(self, acquire: Operation, operation: Operation) -> None:
         """Releases `operation.hold`, which `acquire` was granted."""
         hold = operation.hold
-        if hold is None or hold.has_ended or acquire not in hold.users:
+        if hold is None or hold.has_ended or acquire is not hold.user:
             return operation.tell(local_reply(Status.NOT_HELD))
-        hold.users.remove(acquire)
-        if hold.users:
-            return operation.tell(local_reply(Status.OK))
         operation.claims = (hold.claim,)
         self._locking.release(operation)
 
@@ -170,7 +167,7 @@ class Core:
     def renewed(self, link: Link, reply: protocol.RenewReply) -> None:
         if reply.lost_token:
             self.lock_revoked(reply.lost_token)
-        if (session := link.session) and session.features & protocol.TELLS_HOLDS and not self._is_closing:
+        if (session := link.session) and not self._is_closing:
             audit = self._audits.setdefault(session, Audit(session, self._locking))
             should_agree = not reply.lost_token and reply.map_version == self.router.map.version
             audit.compare(reply, should_agree, self.context.now_ns)

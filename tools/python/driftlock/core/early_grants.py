@@ -65,7 +65,7 @@ class EarlyGrants:
 
     def take(self, claim: Claim) -> Hold | None:
         grant = self._grants.get(claim.name)
-        if grant is None or grant.users or claim.mode != Mode.EXCLUSIVE or not self._holds.is_attached(grant):
+        if grant is None or grant.user or claim.mode != Mode.EXCLUSIVE or not self._holds.is_attached(grant):
             return None
         self._untold.append((self._context.now_ns + _UNTOLD_NS, grant))
         return grant
@@ -88,7 +88,7 @@ class EarlyGrants:
     def drop_loose(self) -> None:
         """A new owner cannot recall a grant that has moved to it."""
         for grant in list(self._grants.values()):
-            if grant in self._holds.loose and not grant.users:
+            if grant in self._holds.loose and not grant.user:
                 self._give_back(grant)
 
     def step(self) -> int:
@@ -102,7 +102,7 @@ class EarlyGrants:
     def _settle(self, grant: Hold) -> None:
         if grant.has_ended or grant in self._telling:
             return
-        if not grant.users:
+        if not grant.user:
             return self._give_back(grant)
         self._telling.add(grant)
         self._submit(Operation(Op.ADVANCE, (grant.claim,), grant))

@@ -1,6 +1,6 @@
 """Hold: one lock that the client holds."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from ..wire import Mode, digest_of_hold
@@ -37,7 +37,7 @@ class Hold:
     ticket: int
     place: Place
     deadline: Deadline
-    users: set[object] = field(default_factory=set)  # several only at a node without separate holds
+    user: object = None  # the acquire that was granted this hold; None for an unused early grant
     was_shown: bool = False  # a reclaim was sent, so a node other than that of `place` may have it
     has_ended: bool = False
     should_step_down: bool = False

@@ -69,7 +69,7 @@ class Link:
         self._outbox.add(call)
 
     def describe(self, fields: Fields) -> None:
-        if self.session and self.session.features & protocol.NAMES_CLIENTS and fields["text"]:
+        if self.session and fields["text"]:
             self.session.start(Call(Op.DESCRIBE, dict), dict(fields, text_bytes=len(fields["text"])), NO_SLOT)
 
     def withdraw(self, call: Call) -> None:
@@ -157,7 +157,7 @@ class Link:
                     self._listener.asked_to_step_down(reply.token)
                 elif reply.op == Op.RECALL and self.session:
                     self._listener.grant_recalled(self, reply.token, wire.bodies(more))
-                elif reply.op == Op.NOTICE and reply.status == Status.REVOKED:
+                elif reply.op == Op.NONE and reply.status == Status.REVOKED:
                     self._listener.lock_revoked(reply.token)
         self.check_lease()
 
@@ -182,7 +182,6 @@ class Link:
             if outcome.epoch > epoch and self.session.features & protocol.AWAITS_RECLAIMS:
                 self.awaited_life = life
             self._may_open_ns = now_ns + _REFUSED_MIN_NS
-            self._context.separate_holds &= self.session.features & protocol.SEPARATE_HOLDS != 0
             self.describe({"text": self._context.settings.description})
 
     def _take_answer(self, call: Call, reply: Reply) -> None:

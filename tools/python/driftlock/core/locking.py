@@ -72,7 +72,7 @@ class Locking:
             self._hand_out(operation, [grant])
             return False
         if op in ACQUIRES:
-            return self.early.make_way(operation.claims) and self._has_turn(operation)
+            return self.early.make_way(operation.claims)
         if op in _CHANGES and hold:
             if hold.has_ended:
                 self._end_changes(hold)
@@ -82,21 +82,7 @@ class Locking:
             operation.op = Op.RELEASE  # its new owner takes it for an ordinary hold
         return True
 
-    def _has_turn(self, operation: Operation) -> bool:
-        """A node of the first release would answer a session's second acquire of a lock with the first one's grant."""
-        if self._context.separate_holds:
-            return True
-        names = {claim.name for claim in operation.claims}
-        held = [hold for hold in self.holds.by_token.values() if hold.claim.name in names]
-        is_asked = any(claim.name in names for other in self.operations.active for claim in other.claims
-                       if other.op == Op.RELEASE or other.attempt)
-        if held and not is_asked and operation.claims == (held[0].claim,) and held[0].claim.mode == Mode.SHARED:
-            self._hand_out(operation, held)
-        elif held and self._context.now_ns >= operation.wait_until_ns:
-            self.operations.finish(operation, local_reply(Status.TIMEOUT if operation.wait_ns else Status.BUSY))
-        return not held and not is_asked
-
-    def fields(self, operation: Operation, link: Link, wait_ns: int) -> Fields:
+    def fields(self, operation: Operation, wait_ns: int) -> Fields:
         op, hold = operation.op, operation.hold
         if op == Op.HELD:
             return {"page": operation.argument, "more_count": PAGE_RECORDS}
@@ -105,11 +91,10 @@ class Locking:
         if op in ACQUIRES:
             return self._acquire_fields(operation, wait_ns)
         if op in TEXT_REQUESTS:
-            return storing.fields(operation, link, self._context)
+            return storing.fields(operation, self._context)
         claim = operation.claims[0]
         if op == Op.QUERY:
-            lists_clients = link.session and link.session.features & protocol.NAMES_CLIENTS
-            return {**named(claim.name), "more_count": PAGE_RECORDS if lists_clients else 0,
+            return {**named(claim.name), "more_count": PAGE_RECORDS,
                     "flags": protocol.NEXT_CHANGE if operation.wait_ns else 0, "after_change": operation.argument}
         fields = {**named(claim.name), "token": hold.token if hold else operation.argument}
         if op == Op.CONVERT and hold:
@@ -142,7 +127,7 @@ class Locking:
         if op in ACQUIRES and is_ok:
             return self._take_grants(operation, link, call, reply)
         if op in TEXT_REQUESTS:
-            outcome = None if self._values.goes_on(operation, reply) else storing.outcome(operation, link, reply)
+            outcome = None if self._values.goes_on(operation, reply) else storing.outcome(operation, reply)
             return None if outcome is None else self.operations.finish(operation, outcome)
         if op in _CHANGES and hold:
             if reply.status in (Status.NOT_HELD, Status.STALE_TOKEN):
@@ -174,7 +159,7 @@ class Locking:
     def _hand_out(self, operation: Operation, holds: list[Hold]) -> None:
         operation.holds = holds
         for hold in holds:
-            hold.users.add(operation)
+            hold.user = operation
         self.operations.finish(operation, local_reply(Status.OK))
 
     def clean_up(self, operation: Operation, call: Call, reply: Reply) -> None:

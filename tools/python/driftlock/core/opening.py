@@ -13,6 +13,9 @@ from .lease import Lease
 
 _RETRY_NS = 100 * MS
 _NONCES_KEPT = 30
+REQUIRED_FEATURES = (protocol.SEPARATE_HOLDS | protocol.NAMES_CLIENTS | protocol.PACKS_GROUPS | protocol.PARKS_WAITS |
+                     protocol.TELLS_HOLDS | protocol.RECLAIMS_MANY | protocol.HEARS_AGENTS | protocol.KEEPS_LOCKS |
+                     protocol.RESUMES_HOLDS)
 
 
 class Opened(NamedTuple):
@@ -97,6 +100,5 @@ class Opening:
             return Status.CLOCK_LOST
         if reply.slots < 2:  # one is kept for renewals
             return Status.BAD_REQUEST
-        if self._context.settings.resume_within_ns and not reply.features & protocol.RESUMES_HOLDS:
-            return Status.BAD_VERSION
-        return Status.BAD_VERSION if self._share and not reply.features & protocol.ENCRYPTS else Status.OK
+        required = REQUIRED_FEATURES | (protocol.ENCRYPTS if self._share else 0)
+        return Status.BAD_VERSION if required & ~reply.features else Status.OK

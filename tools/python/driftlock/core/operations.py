@@ -26,7 +26,7 @@ class Rules(Protocol):
     def may_send(self, operation: Operation) -> bool:
         """False if the operation has to wait, or has been finished."""
 
-    def fields(self, operation: Operation, link: Link, wait_ns: int) -> Fields:
+    def fields(self, operation: Operation, wait_ns: int) -> Fields:
         """Of its request, which is sent now."""
 
     def answered(self, operation: Operation, link: Link, call: Call, reply: Reply) -> None:
@@ -128,12 +128,12 @@ class Operations:
 
     def _prepare(self, operation: Operation) -> Fields:
         assert operation.attempt
-        (link, call), until_ns = operation.attempt, operation.wait_until_ns
+        call, until_ns = operation.attempt[1], operation.wait_until_ns
         operation.sendings += not call.records  # a poll that was refused has had no effect
         left_ns = NEVER if until_ns == NEVER else max(until_ns - self._context.now_ns, 0)
         if not call.may_park:
-            return self._rules.fields(operation, link, 0 if call.is_poll else left_ns)
-        fields = self._rules.fields(operation, link, max(left_ns, 1))
+            return self._rules.fields(operation, 0 if call.is_poll else left_ns)
+        fields = self._rules.fields(operation, max(left_ns, 1))
         fields["flags"] |= MAY_PARK
         if call.place:
             fields.pop("waiting_since_ns", None)

@@ -2,11 +2,11 @@
 
 Waits stand in one line for each lock. A wait leaves its line once the node has queued or answered it, so waits reach
 the node's queue in order. If waits fill their share of the request slots, further acquires are parked at the
-node. Groups, upgrades and waits at older nodes cannot be parked: their lines take turns to poll."""
+node. Groups and upgrades cannot be parked: their lines take turns to poll."""
 
 from collections import OrderedDict
 
-from ..protocol import NO_SLOT, PARKS_WAITS, Op
+from ..protocol import NO_SLOT, Op
 from .call import ACQUIRES, UNNUMBERED, Call, Name
 from .context import MS, NEVER
 from .session import Session
@@ -116,7 +116,7 @@ class Outbox:
         name, slots = _line_of(call), len(session.slots)
         del self._ready[name]
         waiting = [_line_of(other) for other in session.calls if other.stands_in_line() and not other.is_poll]
-        if call.op == Op.ACQUIRE and session.features & PARKS_WAITS:
+        if call.op == Op.ACQUIRE:
             call.is_poll, call.may_park = False, len(waiting) >= min(slots - 2, slots // 2)
             return True
         call.is_poll = len(waiting) >= min(slots - 2, slots // 2 if name in waiting else slots)

@@ -12,7 +12,7 @@ from .link import Link
 from .router import Router
 from .slot_map import SlotMap
 
-_BATCH_BYTES = (wire.RECORDS_MAX - 1) * (wire.RECORD_BYTES - 1)
+_BATCH_BYTES = (protocol.OPS_SENT_MAX - 1) * (wire.RECORD_BYTES - 1)
 _MAY_SUCCEED_LATER = Status.OK, Status.FULL, Status.CLOCK_LOST, *ASK_AGAIN
 
 
@@ -82,9 +82,6 @@ class Reclaims:
     def _prepare(self, batch: _Batch) -> Fields | None:
         session, now_ns, slot_map, batch.room = batch.link.session, self._context.now_ns, self._router.map, 0
         assert session
-        if len(batch.holds) > 1 and not session.features & protocol.RECLAIMS_MANY:
-            self._split(batch)
-            return None
         batch.sent = [hold for hold in batch.holds
                       if self._context.settings.lost_at_ns(hold.deadline.until_ns) > now_ns]
         batch.resumes = any(hold.deadline.until_ns <= now_ns for hold in batch.sent)

@@ -63,7 +63,7 @@ class Session:
             self.slots[slot] = call
         elif call.op == Op.KEEP_FOR:
             call.sequence = next(self._keep_numbers, 0)
-        call.records = call.encode(fields, self.features & protocol.PACKS_GROUPS != 0)
+        call.records = call.encode(fields)
         if call.op in MAY_WAIT or call.op == Op.RENEW:
             call.records, call.is_confirmed = salted(call.records, self._context.random(4)), False
 
@@ -109,7 +109,7 @@ class Session:
         batch: list[Call] = []
         for call in self.calls:
             if call.due_ns <= now_ns:
-                if batch and size + len(call.records) > wire.RECORDS_MAX * wire.RECORD_BYTES:
+                if batch and size + len(call.records) > protocol.OPS_SENT_MAX * wire.RECORD_BYTES:
                     self._transmit(address, batch)
                     batch, size = [], 0
                 batch.append(call)

@@ -4,19 +4,11 @@ from .. import protocol
 from ..wire import Op, Reply, Status
 from .call import PAGE_RECORDS, Fields, local_reply, named
 from .context import Context
-from .link import Link
 from .operation import Operation
 from .operations import Operations
 
 
-def _is_offered(link: Link) -> bool:
-    return link.session is not None and link.session.features & protocol.KEEPS_LOCKS != 0
-
-
-def fields(operation: Operation, link: Link, context: Context) -> Fields:
-    """An older node gets no More records, which it would take for requests. It answers `bad_request`."""
-    if not _is_offered(link):
-        return {}
+def fields(operation: Operation, context: Context) -> Fields:
     argument = operation.argument
     if operation.op == Op.KEEP_FOR:
         passed_ns = int((context.now_ns - operation.wait_until_ns) * (1 - context.settings.drift))
@@ -26,14 +18,12 @@ def fields(operation: Operation, link: Link, context: Context) -> Fields:
             "more_count": PAGE_RECORDS if operation.op in (Op.GET_VALUE, Op.LIST) else 0}
 
 
-def outcome(operation: Operation, link: Link, reply: Reply) -> Reply | None:
+def outcome(operation: Operation, reply: Reply) -> Reply | None:
     """None if the operation is to be asked again."""
-    if not _is_offered(link):
-        return local_reply(Status.BAD_VERSION)
     if reply.status == Status.NOT_STORED:
         operation.reply = reply
         operation.unstored = protocol.StoreReply.unpack(reply.pack())
-        return reply if operation.unstored.obstacle == protocol.Obstacle.OLDER_NODE else None
+        return None
     if operation.op == Op.END_KEPT and reply.status == Status.NOT_HELD and operation.unstored:
         return local_reply(Status.OK)
     if reply.status == Status.OK:

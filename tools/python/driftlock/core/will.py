@@ -17,11 +17,11 @@ class Will(NamedTuple):
 
 
 def will_of(context: Context, router: Router) -> Will | None:
-    """None if no session is open at a node that hears agents."""
+    """None if no session is open."""
     sessions = {link.address: link.session for link in router.links.values() if link.session}
-    own = next((each.client_key for each in sessions.values() if each.features & protocol.HEARS_AGENTS), None)
-    if own is None:
+    if not sessions:
         return None
+    own = next(iter(sessions.values())).client_key
     key = hashlib.blake2b(b"driftlock v1 witness" + context.identity, digest_size=32, key=own.key).digest()
     head = protocol.WillHead(lock_delay_ms=context.settings.lock_delay_ms, client_id=own.client_id,
                              client_life=int.from_bytes(context.identity, "little"), key=key)
