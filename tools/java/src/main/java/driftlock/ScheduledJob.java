@@ -17,7 +17,7 @@ final class ScheduledJob {
   private final Duration atMost;
   private final long beganNanos = System.nanoTime();
   private final AtomicBoolean isUnlocked = new AtomicBoolean();
-  private final String handle; // null if only the lease guards the job
+  private final String handle;
   private final Future<?> expiry;
 
   private ScheduledJob(Session session, Lease lease, Duration atLeast, Duration atMost) {
@@ -44,17 +44,7 @@ final class ScheduledJob {
 
   /** Throws if the namespace's longest hold is too short: the job would go on without its lock. */
   private String keep() {
-    try {
-      return lease.keep(atMost.compareTo(KEPT_MAX) > 0 ? KEPT_MAX : atMost);
-    } catch (DriftlockException error) {
-      if (!"bad_version".equals(error.code())) {
-        throw error;
-      }
-      Session.LOG.log(System.Logger.Level.WARNING,
-          "the job {0} is guarded only by its lease, not for lockAtMostFor: {1}", lease.name(), error.getMessage());
-      keepForLeastTime();
-      return null;
-    }
+    return lease.keep(atMost.compareTo(KEPT_MAX) > 0 ? KEPT_MAX : atMost);
   }
 
   /** A kept lock cannot be shortened. So the keeping ends and begins anew, while the lease holds the lock. */
@@ -64,7 +54,7 @@ final class ScheduledJob {
     }
     expiry.cancel(false);
     try {
-      if (handle != null && !restOf(atMost).isZero()) {
+      if (!restOf(atMost).isZero()) {
         keepForLeastTime(); // throws if the lease is lost
         endKeeping();
         keepForLeastTime();
