@@ -35,6 +35,8 @@ class Use(NamedTuple):
 
     def command(self, bench: str, seconds: float, service: list[str]) -> list[str]:
         program = [go_pairs(bench) if self.is_go else bench]
+        if self.is_go:
+            service = [word for word in service if word != "--library"]  # that option picks a client of bench_pairs
         if self.python is not None:
             library = pathlib.Path(bench).resolve().parents[2] / "hw/libdriftlock.so"
             program = ["env", f"DRIFTLOCK_LIBRARY={library}", *self.python.split(), "/usr/bin/python3",

@@ -89,7 +89,6 @@ func main() {
 	seconds := flag.Float64("seconds", 1, "how long to measure")
 	goroutines := flag.Int("connections", 1, "the number of goroutines")
 	keyFile := flag.String("key-file", "", "driftlock's key")
-	flag.Bool("library", true, "has no effect")
 	var words []string // the service, and the port of Redis
 	for flag.Parse(); flag.NArg() > 0; must(0, flag.CommandLine.Parse(flag.Args()[1:])) {
 		words = append(words, flag.Arg(0))
