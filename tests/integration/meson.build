@@ -198,10 +198,9 @@ blocking_calls = executable('blocking_calls', 'programs/blocking_calls.cpp', inc
 test('blocking_calls', python,
   args: [files('libraries/blocking_calls_test.py'), driftlockd, driftlock_exe, blocking_calls],
   suite: ['integration', 'threads'], priority: 1, timeout: 400)
-old_guard = executable('guard_of_0_2', 'programs/guard_of_0_2.cpp', override_options: wiring, dependencies: hw_client_dep)
 test('examples', python,
   args: [files('libraries/examples_test.py'), driftlockd, driftlock_exe, example_hold, example_poll, example_guard,
-         old_guard, short_examples],
+         short_examples],
   kwargs: long_test, timeout: 60)
 # The Python package behaves alike by itself and over the C library.
 foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
@@ -318,19 +317,13 @@ foreach name, library : {'sticky': 'none', 'sticky_native': libdriftlock.full_pa
     env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: long_test, timeout: 300)
 endforeach
 
-foreach release, folder : {'80076e9': '-first', 'ae50181': '-second', '718fb8ca': '-third', 'a235db6d': '-fourth',
-                           '2869bf79': '-fifth', '32c143c0': '-sixth'}
-  test('upgrade_from_' + release, python,
-    args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm, '--release', release,
-           '--source', meson.project_source_root(), '--folder', meson.project_build_root() + folder],
-    suite: 'upgrade', kwargs: alone, timeout: 3600)
-endforeach
+test('upgrade_from_32c143c0', python,
+  args: [files('cluster/upgrade_test.py'), driftlockd, driftlock_exe, cluster_storm, '--release', '32c143c0',
+         '--source', meson.project_source_root(), '--folder', meson.project_build_root() + '-32c143c0'],
+  suite: 'upgrade', kwargs: alone, timeout: 3600)
+test('too_old_node', python, args: [files('cluster/too_old_test.py'), driftlockd, driftlock_exe],
+  env: {'SOURCE': meson.project_source_root(), 'FOLDER': meson.project_build_root() + '-2869bf79'},
+  suite: 'upgrade', kwargs: alone, timeout: 3600)
 shifted_clock = shared_module('shifted_clock', 'stored/shifted_clock.c')
 test('stored_data', python, args: [files('stored/stored_test.py'), driftlockd, driftlock_exe], depends: shifted_clock,
   env: {'SHIFTED_CLOCK': shifted_clock.full_path()}, kwargs: long_test, timeout: 900)
-test('resume_upgrade', python, args: [files('cluster/resume_upgrade_test.py'), driftlockd, driftlock_exe],
-  env: {'SOURCE': meson.project_source_root(), 'RELEASE': 'a235db6d', 'FOLDER': meson.project_build_root() + '-fourth'},
-  suite: 'upgrade', kwargs: alone, timeout: 3600)
-test('kept_upgrade', python, args: [files('cluster/kept_upgrade_test.py'), driftlockd, driftlock_exe],
-  env: {'SOURCE': meson.project_source_root(), 'RELEASE': '718fb8ca', 'FOLDER': meson.project_build_root() + '-third'},
-  suite: 'upgrade', kwargs: alone, timeout: 3600)

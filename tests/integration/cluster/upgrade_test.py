@@ -1,5 +1,5 @@
 """A cluster of an earlier release is upgraded node by node, each node getting an IPv6 address too, while clients of
-both versions hold locks and take turns at others. Then one node goes back, and one is killed.
+both versions hold locks and take turns at others. Then one node is killed.
 
 usage: upgrade_test.py DRIFTLOCKD DRIFTLOCK CLUSTER_STORM --source TOP --release COMMIT --folder FOLDER
 
@@ -19,33 +19,23 @@ from netns import Talker, add_address, run
 from python_holder import HOLDER, LOCKS, PACKAGE, check
 
 PROGRAMS = "src/node/driftlockd", "tests/integration/cluster_storm"
-WITH_GCC_16 = ("32c143c0",)  # the others were built by Debian's compiler
-WITHOUT_ENCRYPTION = "80076e9", "ae50181"  # the second lacks it for gossip
-WITHOUT_INQUIRIES = "80076e9", "ae50181"  # their nodes answer no question of a peer
-# Their Python client believes a node with an older slot map that redirects it to the dead owner: see docs/releases.md.
-WITH_STALE_REDIRECTS = "80076e9", "ae50181"
 
 
-def build_release(source, release, folder):
+def build_release(source, release, folder, targets=PROGRAMS, compilers=()):
     if not os.path.exists(f"{folder}/build/build.ninja"):
         os.makedirs(folder, exist_ok=True)
         run(["sh", "-ec", 'git -C "$0" archive "$1" | tar -x -C "$2"', source, release, folder])
-        compilers = [] if release in WITH_GCC_16 else ["CC=/usr/bin/gcc", "CXX=/usr/bin/g++"]
         run(["env", *compilers, "meson", "setup", "--buildtype=plain", "-Dwerror=false", f"{folder}/build", folder],
             timeout_s=600)
-    run(["ninja", "-C", f"{folder}/build", *PROGRAMS], timeout_s=3000)
-    return [f"{folder}/build/{name}" for name in PROGRAMS]
+    run(["ninja", "-C", f"{folder}/build", *targets], timeout_s=3000)
+    return [f"{folder}/build/{name}" for name in targets]
 
 
-def restart_as(cluster, number, driftlockd, with_ipv6):
+def restart_as(cluster, number, driftlockd):
     cluster.stop_node(number)
     cluster.arguments.driftlockd = driftlockd
-    cluster.settings = {}
-    if with_ipv6:
-        add_address(cluster.namespaces[number - 1], cluster.links[number, CLIENT_NET].left, f"fd00:77::{number}/64")
-        cluster.settings = {"port.address": f"{address(CLIENT_NET, number)},fd00:77::{number}", "gossip.address": ""}
-        if cluster.arguments.release in WITHOUT_ENCRYPTION:
-            cluster.settings["cluster.encrypt"] = "false"
+    add_address(cluster.namespaces[number - 1], cluster.links[number, CLIENT_NET].left, f"fd00:77::{number}/64")
+    cluster.settings = {"port.address": f"{address(CLIENT_NET, number)},fd00:77::{number}", "gossip.address": ""}
     cluster.start_node(number)
     cluster.wait_balanced(range(1, NODES + 1))
 
@@ -58,13 +48,11 @@ def check_all(cluster, storm, holders, when):
         check(cluster, holder, f"{when}: {version} Python")
 
 
-def check_answers(cluster, upgraded):
-    """Node 1 compares its clock with those of both releases, and lists the locks of every node that can tell them."""
+def check_answers(cluster):
+    """Node 1 compares its clock with those of both releases, and lists the locks of every node."""
     site = cluster.sites[1]
     until("all clocks are heard", lambda: site.ask("clocks")["voters"] == NODES)
-    unknown = NODES - upgraded if cluster.arguments.release in WITHOUT_INQUIRIES else 0
-    until("what is unknown", lambda: site.ask("holders", scope="cluster").get("incomplete", "").count("earlier release")
-          == unknown)
+    until("all nodes answer", lambda: not site.ask("holders", scope="cluster").get("incomplete"))
 
 
 def upgrade(arguments, old_node, new_node):
@@ -80,18 +68,12 @@ def upgrade(arguments, old_node, new_node):
                                                           cluster.hub, {"PYTHONPATH": package}))
             holders[version].wait_for("holding", timeout_s=60)
         for number in range(1, NODES + 1):
-            restart_as(cluster, number, new_node, with_ipv6=True)
+            restart_as(cluster, number, new_node)
             check_all(cluster, storm, holders, f"node {number} upgraded")
-            check_answers(cluster, number)
-        restart_as(cluster, 1, old_node, with_ipv6=False)
-        check_all(cluster, storm, holders, "node 1 taken back")
+            check_answers(cluster)
         time.sleep(GRACE_S)
-        if arguments.release in WITH_STALE_REDIRECTS:
-            holders["old"].send_signal(signal.SIGSTOP)  # until both nodes have the new map
         cluster.nodes[3].send_signal(signal.SIGKILL)
         cluster.wait_balanced([1, 2])
-        cluster.wait_balanced([2, 1])  # asks the first node of the list
-        holders["old"].send_signal(signal.SIGCONT)
         check_all(cluster, storm, holders, "node 3 killed")
 
 

@@ -1,6 +1,6 @@
 """The example programs against a real driftlockd: they do what they say.
 
-usage: examples_test.py DRIFTLOCKD DRIFTLOCK HOLD POLL GUARD OLD_GUARD SHORT...
+usage: examples_test.py DRIFTLOCKD DRIFTLOCK HOLD POLL GUARD SHORT...
 """
 
 import os
@@ -11,7 +11,7 @@ import tempfile
 
 from harness import Site
 
-_, DAEMON, COMMAND, HOLD, POLL, GUARD, OLD_GUARD, *SHORT = sys.argv
+_, DAEMON, COMMAND, HOLD, POLL, GUARD, *SHORT = sys.argv
 TOP = pathlib.Path(__file__).resolve().parents[3]
 LINES_MAX = 14
 
@@ -56,9 +56,8 @@ def main():
             assert "step 3" in held and "released: ok" in held, held
             polled = call(POLL, server, keys, "a", "b", "c")
             assert polled.count(": ok, token ") == 3, polled
-            for guard in (GUARD, OLD_GUARD):
-                guarded = call(guard, server, keys, "demo")
-                assert guarded.count("admitted") == 2 and "again: refused" in guarded, guarded
+            guarded = call(GUARD, server, keys, "demo")
+            assert guarded.count("admitted") == 2 and "again: refused" in guarded, guarded
             short_programs(bench)
             call(HOLD, server, os.path.join(directory, "none"), "demo", code=1)
     symbols = subprocess.run(["nm", "-D", "--defined-only", os.path.join(
