@@ -56,10 +56,10 @@ func (c *Client) beginClose() {
 	var hasPlainLocks bool
 	c.turn(func() {
 		c.isClosed.Store(true)
-		c.closing.limit = greatest(c.config.Timeout, time.Duration(2*usualGraceNs))
+		c.closing.limit = greater(c.config.Timeout, time.Duration(2*usualGraceNs))
 		for _, w := range c.working {
 			w.tellToStop()
-			ends, c.closing.limit = append(ends, w.ended), greatest(c.closing.limit, time.Duration(w.graceNs))
+			ends, c.closing.limit = append(ends, w.ended), greater(c.closing.limit, time.Duration(w.graceNs))
 		}
 		for _, h := range c.core.locking.holds.byToken {
 			if l, isGiven := h.user.(*heldLock); isGiven {
@@ -72,8 +72,6 @@ func (c *Client) beginClose() {
 	}
 	go c.completeClose(ends)
 }
-
-func greatest(a, b time.Duration) time.Duration { return time.Duration(greater(int64(a), int64(b))) }
 
 // collectForgotten lets the finalizers of forgotten locks run, which release them.
 func (c *Client) collectForgotten() {

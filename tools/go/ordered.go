@@ -99,7 +99,8 @@ func without[T comparable](items []T, item T) (rest []T) {
 	return rest
 }
 
-func least(first int64, others ...int64) int64 {
+// least and greater stand in for min and max, which Debian 12's Go 1.19 lacks.
+func least[T ~int64](first T, others ...T) T {
 	for _, each := range others {
 		if each < first {
 			first = each
@@ -108,4 +109,4 @@ func least(first int64, others ...int64) int64 {
 	return first
 }
 
-func greater(a, b int64) int64 { return -least(-a, -b) }
+func greater[T ~int64](a, b T) T { return -least(-a, -b) }

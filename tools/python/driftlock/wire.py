@@ -2,6 +2,7 @@
 
 import hashlib
 import hmac
+import socket
 import struct
 from typing import NamedTuple
 
@@ -160,12 +161,11 @@ def parse_grants(more):
 
 def endpoint_of(word):
     """Of an owner: IPv4 address * 65536 + port."""
-    address = word >> 16
-    return ".".join(str(address >> shift & 0xFF) for shift in (24, 16, 8, 0)), word & 0xFFFF
+    return socket.inet_ntoa(struct.pack(">I", word >> 16 & 0xFFFFFFFF)), word & 0xFFFF
 
 
 def word_of(endpoint):
-    return int.from_bytes(bytes(int(part) for part in endpoint[0].split(".")), "big") << 16 | endpoint[1]
+    return int.from_bytes(socket.inet_aton(endpoint[0]), "big") << 16 | endpoint[1]
 
 
 def open_request(slots, client_nonce, cookie, term_ns, lock_delay_ms=0, namespace=0, resume_root=0):
