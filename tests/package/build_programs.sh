@@ -20,20 +20,20 @@ from_packages() {
   local flags
   read -ra flags < <(pkg-config --cflags --libs driftlock)
   cc -Wall -Werror turn.c "${flags[@]}" -o bin/c
-  # A program for an earlier release may be C++20, and built by Debian's compiler.
+  # A program may be C++20, and built by Debian's compiler.
   /usr/bin/c++ -std=c++20 -fno-exceptions -Wall -Wextra -Werror -fsyntax-only turn.cpp
   printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(turn CXX)' \
     'find_package(driftlock 0.2 REQUIRED)' 'add_executable(cpp turn.cpp)' \
     'target_link_libraries(cpp driftlock::driftlock)' >CMakeLists.txt
   cmake -G Ninja -B bin
   ninja -C bin
-  GO111MODULE=off GOPATH=/usr/share/gocode go build -o bin/go turn.go
+  GO111MODULE=off GOPATH=/usr/share/gocode /usr/bin/go build -o bin/go turn.go
   build_rust 'path = "/usr/share/driftlock/rust"'
 }
 
 GO_MODULE=driftlock.example/driftlock.git/tools/go
 
-# In module mode. Debian's sources stand in for the module proxy.
+# In module mode, with the Go that go.mod names. Debian's sources stand in for the module proxy.
 build_go_module() {
   local module
   go mod init turn

@@ -19,7 +19,7 @@ def claimants(root: Root) -> int:
 def check_programs(root: Root, origin: str, units: str = "/lib") -> None:
     lend_micromamba(root.path)
     root.call("/packages/source/tools/install", "client")
-    root.call("/packages/source/tools/dependencies/install-toolchain", "cmake")
+    root.call("/packages/source/tools/dependencies/install-toolchain", "cmake", *(["go"] if origin == "git" else []))
     root.install(*TOOLS)
     root.call("/packages/source/tests/package/build_programs.sh", origin, "/packages/source", f"/packages/{origin}")
     service = Service(root, units=units)
