@@ -43,13 +43,13 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends ca-certificates git zstd
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # suite upgrade builds earlier commits
-      - uses: mamba-org/setup-micromamba@v2 # tools/install gets GCC 16 and Node.js 26 with it
+      - uses: mamba-org/setup-micromamba@v3 # tools/install gets GCC 16 and Node.js 26 with it
         with:
           init-shell: none
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: /var/cache/ccache
           key: ccache-${{ matrix.debian }}-${{ matrix.suite }}-${{ github.sha }}
@@ -58,7 +58,7 @@ jobs:
         run: ./tools/quickstart --once
       - run: ./tools/test ${SUITE:+--suite "$SUITE"}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ matrix.debian }}-${{ matrix.suite }}
           path: build*/meson-logs

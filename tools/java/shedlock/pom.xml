@@ -26,7 +26,7 @@
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
       <artifactId>shedlock-core</artifactId>
-      <version>5.16.0</version>
+      <version>7.13.0</version>
       <scope>provided</scope>
     </dependency>
   </dependencies>

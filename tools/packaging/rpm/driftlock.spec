@@ -18,7 +18,7 @@ License:        Apache-2.0
 Source0:        driftlock-%{version}.tar.gz
 %if 0%{?rhel} == 9
 # RHEL 9 lacks these libraries. `spectool -g` fetches them, so that the build needs no network.
-Source1:        https://github.com/marzer/tomlplusplus/archive/v3.4.0/tomlplusplus-3.4.0.tar.gz
+Source1:        https://github.com/marzer/tomlplusplus/archive/v3.5.3/tomlplusplus-3.5.3.tar.gz
 Source2:        https://github.com/jupp0r/prometheus-cpp/archive/v1.3.0/prometheus-cpp-1.3.0.tar.gz
 %endif
 ExclusiveArch:  x86_64 aarch64
