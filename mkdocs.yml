@@ -68,6 +68,7 @@ nav:
       - Protocol: protocol.md
       - Compatibility: compatibility.md
       - Releases: releases.md
+      - Changelog: CHANGELOG.md
       - Performance: performance.md
       - Measurements: measurements.md
       - Measurements of prediction: prediction-measurements.md

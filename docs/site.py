@@ -6,7 +6,7 @@ import re
 from mkdocs.structure.files import File
 
 TOP = pathlib.Path(__file__).resolve().parent.parent
-OUTSIDE = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "tools/python/README.md"]
+OUTSIDE = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE", "tools/python/README.md"]
 
 
 def on_files(files, config):
@@ -22,5 +22,5 @@ def on_files(files, config):
 def on_page_markdown(markdown, page, config, files):
     """In README.md a page is docs/x.md, in the site x.md."""
     if page.file.src_uri not in OUTSIDE:
-        return markdown.replace("](../tools/python/", "](tools/python/")
+        return markdown.replace("](../tools/python/", "](tools/python/").replace("](../CHANGELOG.md", "](CHANGELOG.md")
     return re.sub(r"\]\((\.\./)*docs/", "](" + "../" * page.file.src_uri.count("/"), markdown)
