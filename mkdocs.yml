@@ -26,6 +26,7 @@ nav:
       - Run a job once: kept-locks.md
       - Elect a leader, guard a resource: leader.md
       - Survive deaths and hangs: agent.md
+      - Move from Redis, etcd, PostgreSQL or flock: moving.md
   - Languages:
       - C and C++: cpp.md
       - Python: python.md

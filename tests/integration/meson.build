@@ -234,6 +234,7 @@ endforeach
 test('fenced_database', python,
   args: [files('locking/fenced_database_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 240)
+test('moving', python, args: [files('locking/moving_test.py'), driftlockd, driftlock_exe], kwargs: long_test, timeout: 300)
 clock_watch = executable('clock_watch', 'programs/clock_watch.cpp', discipline_source,
   override_options: wiring, dependencies: [hw_dep, clock_dep])
 test('linuxptp_config', python,
