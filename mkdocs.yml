@@ -29,8 +29,7 @@ nav:
       - Move from Redis, etcd, PostgreSQL or flock: moving.md
   - Languages:
       - C and C++: cpp.md
-      - Python: python.md
-      - Python's calls: tools/python/README.md
+      - Python: tools/python/README.md
       - Go: go.md
       - Rust: rust.md
       - JVM: java.md
@@ -41,9 +40,8 @@ nav:
       - Run it on Kubernetes: kubernetes.md
       - Add teams and operators: operators.md
       - Monitor: monitoring.md
-      - Answer an alert: runbook.md
-      - Back up and restore: backup.md
-      - Recover: recover.md
+      - Answer a problem or an alert: runbook.md
+      - Back up and recover: recover.md
       - Find who held a lock: history.md
       - Security in short: SECURITY.md
       - Security: security.md
@@ -56,14 +54,10 @@ nav:
   - Reference:
       - Glossary: glossary.md
       - Clients: client-reference.md
-      - Holds that resume: resuming.md
       - Operators' commands: admin.md
       - Configuration: configuration.md
       - Metrics: metrics.md
-      - Health: health.md
       - Restarts and disks: restarts.md
-      - Files of a cluster: cluster-files.md
-      - etcd: etcd.md
       - Failures in a cluster: failures.md
       - Building and packaging: building.md
       - Protocol: protocol.md

@@ -1,4 +1,4 @@
-"""A service comes back from its backup, by the commands of docs/backup.md."""
+"""A service comes back from its backup, by the commands of docs/recover.md."""
 
 import pathlib
 import re
@@ -11,7 +11,7 @@ from harness import key_entry, until
 from service import NEXT_KEY, Service, driftlock, run_cases
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-BACKUP, RESTORE = (line.split() for line in re.findall(r"```sh\n(.*)\n", (ROOT / "docs/backup.md").read_text()))
+BACKUP, RESTORE = (line.split() for line in re.findall(r"```sh\n(.*)\n", (ROOT / "docs/recover.md").read_text()))
 QUICK = {"lease__unknown_past_ms": 500, "cluster__grace_ms": 2000, "namespaces__rules": "8: name=filed"}
 
 

@@ -1,4 +1,4 @@
-"""InstalledOperator: the procedures of docs/cluster.md, docs/recover.md and docs/backup.md on machines with the package
+"""InstalledOperator: the procedures of docs/cluster.md and docs/recover.md on machines with the package
 and the cluster's own etcd. Its commands are the manual's."""
 
 import itertools

@@ -1,4 +1,4 @@
-"""Operator: the procedures of docs/cluster.md, docs/backup.md and docs/operations.md, with the usual mistakes.
+"""Operator: the procedures of docs/cluster.md, docs/recover.md and docs/operations.md, with the usual mistakes.
 
 Each procedure also notes which kept locks and revocations the manual promises afterwards."""
 
