@@ -216,8 +216,9 @@ void JobControl::freeze_or_thaw() {
   // The keeper renews for a stopped front, so it decides what the node does for a silent holder.
   const bool gives_way =
       is_front_away && (front_overdue() > terms_.resume_within || host_.has_waiters());
-  if (lease.is_lost || now >= suspension_.thaws_by || gives_way)
-    return lose_at_once(Cause::kNotResumed);
+  // A job that is being stopped has the end of its grace as its only deadline.
+  const bool is_overdue = !is_ending() && now >= suspension_.thaws_by;
+  if (lease.is_lost || is_overdue || gives_way) return lose_at_once(Cause::kNotResumed);
   if (suspension_.since != UpInstant::never()) return;
   suspension_.since = now;
   host_.tell(is_front_away ? Notice::kSuspendedWithFront : Notice::kSuspended);

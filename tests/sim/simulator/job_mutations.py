@@ -8,7 +8,7 @@ JOB_MUTATIONS = [
     ("freeze-unconfirmed", "a job counts as frozen before the kernel has confirmed that", [
         (CONTROL, "return freeze == Freeze::kWorksOn &&", "return !MUTANT && freeze == Freeze::kWorksOn &&")]),
     ("lost-job-stays-frozen", "a job that has lost its lock is left frozen", [
-        (CONTROL, "if (lease.is_lost || now", "if ((!MUTANT && lease.is_lost) || now")]),
+        (CONTROL, "if (lease.is_lost ||", "if ((!MUTANT && lease.is_lost) ||")]),
     ("children-forgotten", "the lock is released when the command has ended", [
         (CONTROL, "if (!host_.has_processes() ||", "if (MUTANT || !host_.has_processes() ||")]),
     ("ctrl-z-is-a-failure", "a front that the user has suspended counts as failed", [
