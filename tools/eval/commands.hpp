@@ -10,12 +10,9 @@ namespace driftlock::eval {
 
 void add_anomaly(CLI::App& app);
 void add_liveness(CLI::App& app);
-void add_stream(CLI::App& app);
-void add_alarms(CLI::App& app);
 void add_contention(CLI::App& app);
 void add_fusion(CLI::App& app);
 void add_gossip(CLI::App& app);
-void add_failures(CLI::App& app);
 void add_warnings(CLI::App& app);
 void add_leaks(CLI::App& app);
 void add_memory(CLI::App& app);

@@ -8,12 +8,9 @@ int main(int argc, char** argv) {
   app.require_subcommand(1);
   driftlock::eval::add_anomaly(app);
   driftlock::eval::add_liveness(app);
-  driftlock::eval::add_stream(app);
-  driftlock::eval::add_alarms(app);
   driftlock::eval::add_contention(app);
   driftlock::eval::add_fusion(app);
   driftlock::eval::add_gossip(app);
-  driftlock::eval::add_failures(app);
   driftlock::eval::add_warnings(app);
   driftlock::eval::add_leaks(app);
   driftlock::eval::add_memory(app);

@@ -177,6 +177,16 @@ PredictorOptions predictor_options(const WarningOptions& options) {
   return chosen;
 }
 
+// Of a process, version 2 of the recording has only the share of its memory limit.
+void add_usage(ClientSample& sample, Nanoseconds first_ns) {
+  if (sample.host.state == HostSigns::kUnknown) return;
+  auto& usage = sample.run.usage.kernel;
+  usage.process = 1;
+  usage.set_age(static_cast<double>(sample.at_ns - first_ns) / kSecond + 1.0);
+  if (sample.host.memory != 0)
+    usage[Resource::kMemory] = {static_cast<float>(sample.host.memory) / HostSigns::kWhole, 1.0F};
+}
+
 void replay(const WarningOptions& options) {
   std::ifstream file(options.recording, std::ios::binary);
   std::array<char, kSamplesMagic.size()> magic{};
@@ -192,10 +202,13 @@ void replay(const WarningOptions& options) {
   Predictor predictor({}, predictor_options(options));
   WarningTally tally(read_faults(options.faults));
   std::vector<ClientSample> step;
+  std::map<std::uint64_t, Nanoseconds> first_ns;  // by session
   Nanoseconds before_ns = 0;
   for (bool more = true; more;) {
     ClientSample sample;
     more = static_cast<bool>(file.read(reinterpret_cast<char*>(&sample), bytes));
+    if (magic == kSamplesMagic2)
+      add_usage(sample, first_ns.try_emplace(sample.session_id, sample.at_ns).first->second);
     if (!step.empty() && (!more || sample.at_ns != step.front().at_ns)) {
       predictor.judge(step);
       const Nanoseconds at_ns = step.front().at_ns;
