@@ -8,8 +8,8 @@ project('driftlock', ['c', 'cpp'],
     'warning_level=3',
     'buildtype=debugoptimized',
     'b_ndebug=false',
-    'unity=on',  # one translation unit for each folder: headers are most of what a compiler reads
-    'unity_size=50',
+    'unity=on',  # one translation unit for each library: headers and their templates are most of the work
+    'unity_size=100',
   ])
 
 cpp = meson.get_compiler('cpp')

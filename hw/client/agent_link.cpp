@@ -58,18 +58,10 @@ bool send_will(int socket, const Will& will, std::span<const int> descriptors) {
 
 }  // namespace
 
-std::vector<std::string> agent_socket_paths() {
-  const char* const named = secure_getenv("DRIFTLOCK_AGENT");
-  if (named == nullptr || *named == 0)
-    return {"/run/driftlock-agent/agent.sock", "/run/driftlock/agent.sock"};
-  return {named == std::string_view("none") ? "" : named};
-}
-
 std::string agent_socket_path() {
-  const std::vector<std::string> paths = agent_socket_paths();
-  const auto found = std::ranges::find_if(
-      paths, [](const std::string& each) { return access(each.c_str(), F_OK) == 0; });
-  return found != paths.end() ? *found : paths.front();
+  const char* const named = secure_getenv("DRIFTLOCK_AGENT");
+  if (named == nullptr || *named == 0) return "/run/driftlock-agent/agent.sock";
+  return named == std::string_view("none") ? "" : named;
 }
 
 // The agent sends from this socket, and so from the client's network namespace.
@@ -144,13 +136,11 @@ bool AgentLink::reach_agent() {
     return state.revents == POLLOUT;
   disconnect();
   sockaddr_un address{};
-  const auto path = std::ranges::find_if(
-      paths_, [](const std::string& each) { return access(each.c_str(), F_OK) == 0; });
-  if (path == paths_.end() || !fill_address(address, *path)) return false;
+  if (access(path_.c_str(), F_OK) != 0 || !fill_address(address, path_)) return false;
   socket_ = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   inode_ = inode_of(socket_);
   if (connect(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 ||
-      !may_trust(socket_, *path))
+      !may_trust(socket_, path_))
     disconnect();
   return socket_ >= 0;
 }

@@ -13,12 +13,9 @@
 
 namespace driftlock {
 
-// DRIFTLOCK_AGENT, or one empty path if that is "none". Else /run/driftlock-agent/agent.sock and
-// the former default, /run/driftlock/agent.sock.
-[[nodiscard]] std::vector<std::string> agent_socket_paths();
 // A UDP socket for both address families, if the kernel has both.
 [[nodiscard]] Descriptor socket_for_agent();
-// The first of those paths that exists, else the first.
+// DRIFTLOCK_AGENT, or an empty path if that is "none". Else /run/driftlock-agent/agent.sock.
 [[nodiscard]] std::string agent_socket_path();
 // Not open before Linux 5.3.
 [[nodiscard]] Descriptor open_pidfd(pid_t process);
@@ -49,7 +46,7 @@ class AgentLink final : public client::WillKeeper {
   [[nodiscard]] bool is_agent_stuck();
   void deliver();
 
-  const std::vector<std::string> paths_ = agent_socket_paths();
+  const std::string path_ = agent_socket_path();
   const int end_;
   std::mutex mutex_;  // guards what follows
   pid_t process_ = getpid();

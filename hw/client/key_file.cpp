@@ -15,16 +15,10 @@
 #include <utility>
 
 #include "hw/client/toml_file.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock {
 namespace {
-
-int digit_value(char digit) {
-  if (digit >= '0' && digit <= '9') return digit - '0';
-  if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
-  if (digit >= 'A' && digit <= 'F') return digit - 'A' + 10;
-  return -1;
-}
 
 bool read_namespace(std::string_view digits, std::uint16_t& id) {
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), id);
@@ -217,27 +211,15 @@ Result<SecretKey> parse_key(const std::string& digits) {
   if (digits.size() != 2 * sizeof(SecretKey::words)) {
     return Error{"a key has 64 hexadecimal digits, this one " + std::to_string(digits.size())};
   }
-  std::array<std::uint8_t, sizeof(SecretKey::words)> bytes;
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    const int high = digit_value(digits[2 * i]);
-    const int low = digit_value(digits[2 * i + 1]);
-    if (high < 0 || low < 0) return Error{"a key has hexadecimal digits only"};
-    bytes[i] = static_cast<std::uint8_t>(high * 16 + low);
-  }
+  const std::optional<std::string> bytes = from_hex(digits);
+  if (!bytes) return Error{"a key has hexadecimal digits only"};
   SecretKey key;
-  std::memcpy(key.words.data(), bytes.data(), bytes.size());
+  std::memcpy(key.words.data(), bytes->data(), bytes->size());
   return key;
 }
 
 std::string format_key(const SecretKey& key) {
-  std::array<std::uint8_t, sizeof(SecretKey::words)> bytes;
-  std::memcpy(bytes.data(), key.words.data(), bytes.size());
-  std::string digits;
-  for (const std::uint8_t byte : bytes) {
-    digits.push_back("0123456789abcdef"[byte >> 4]);
-    digits.push_back("0123456789abcdef"[byte & 15]);
-  }
-  return digits;
+  return to_hex(std::bit_cast<std::array<std::uint8_t, sizeof(key.words)>>(key.words));
 }
 
 namespace {

@@ -58,8 +58,7 @@ Result<ProgramReport::Answer> deliver_report(const ProgramReport& report, Nanose
   if (poll(&state, 1, timeout_ms) != 1) return Error{"the agent at " + path + " does not answer"};
   auto answer = ProgramReport::Answer::kTaken;
   if (recv(agent.get(), &answer, sizeof(answer), 0) != sizeof(answer))
-    return Error{"the agent at " + path +
-                 " takes no reports: it is too old, or has too many clients"};
+    return Error{"the agent at " + path + " takes no reports: it has too many clients"};
   return answer;
 }
 

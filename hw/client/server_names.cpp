@@ -9,6 +9,7 @@
 #include <system_error>
 #include <thread>
 
+#include "src/base/text_lists.hpp"
 #include "src/wire/wire.hpp"
 
 namespace driftlock {
@@ -86,7 +87,7 @@ struct ServerNames::State {
 
 Result<ServerNames> ServerNames::resolve(const std::string& servers) {
   ServerNames all(std::make_shared<State>());
-  for (const std::string& server : split_at_commas(servers)) {
+  for (const std::string& server : split(servers, ',')) {
     const Result<ServerName> name = parse_server(server);
     if (!name.ok()) return name.error();
     all.state_->names.push_back(name.value());
@@ -124,7 +125,7 @@ void ServerNames::resolve_again() {
 }
 
 Status check_servers(const std::string& servers) {
-  for (const std::string& server : split_at_commas(servers)) {
+  for (const std::string& server : split(servers, ',')) {
     if (const Result<ServerName> name = parse_server(server); !name.ok()) return name.error();
   }
   return done();
@@ -133,7 +134,7 @@ Status check_servers(const std::string& servers) {
 bool share_a_server(const std::string& servers, const std::string& others) {
   const auto spellings = [](const std::string& list) {
     std::vector<std::pair<std::string, std::uint16_t>> all;
-    for (const std::string& server : split_at_commas(list)) {
+    for (const std::string& server : split(list, ',')) {
       const Result<ServerName> name = parse_server(server);
       if (!name.ok()) continue;
       all.emplace_back(name->host, name->port);

@@ -16,6 +16,7 @@ hw_clock_lib = static_library('driftlock_hw_clock',
   'system_clock_source.cpp',
   'time_host.cpp',
   'vmclock_source.cpp',
-  link_whole: [hw_ntp_lib, hw_ptp_lib],
+  hw_ntp_sources,
+  link_whole: hw_ptp_lib,
   dependencies: [clock_dep, hw_os_dep])
 hw_clock_dep = declare_dependency(link_with: hw_clock_lib, dependencies: [clock_dep, hw_os_dep])

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
+
+#include "src/base/formatted.hpp"
 
 namespace driftlock {
 namespace {
@@ -13,9 +14,7 @@ constexpr double kUnit = 1e-3;           // from one count a nanosecond
 constexpr double kEpoch_ns = 100'000.0;  // a PHC read twice in a row differs by less
 
 std::string number(double value) {
-  char text[32];
-  std::snprintf(text, sizeof(text), "%.6g", value);
-  return text;
+  return formatted("{:.6g}", value);
 }
 
 // The difference of two counters of so many bits, with its sign.

@@ -6,5 +6,7 @@ hw_os_lib = static_library('driftlock_hw_os',
   'table_memory.cpp',
   'this_process.cpp',
   'tick_counter.cpp',
+  'to_utf8.cpp',
+  'whole_file.cpp',
   dependencies: wire_dep)
 hw_os_dep = declare_dependency(link_with: hw_os_lib, dependencies: wire_dep)

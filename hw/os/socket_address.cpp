@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "src/base/text_lists.hpp"
+
 namespace driftlock {
 
 SocketAddress::SocketAddress(const Endpoint& endpoint, std::uint32_t interface) {
@@ -58,21 +60,9 @@ std::string SocketAddress::text() const {
   return address_text(endpoint());
 }
 
-std::vector<std::string> split_at_commas(const std::string& text) {
-  std::vector<std::string> parts;
-  for (std::size_t at = 0; at <= text.size();) {
-    const std::size_t end = std::min(text.find(',', at), text.size());
-    std::string& part = parts.emplace_back(text.substr(at, end - at));
-    part.erase(0, part.find_first_not_of(' '));
-    part.erase(part.find_last_not_of(' ') + 1);
-    at = end + 1;
-  }
-  return parts;
-}
-
 std::vector<SocketAddress> parse_addresses(const std::string& text) {
   std::vector<SocketAddress> all;
-  for (const std::string& part : split_at_commas(text)) {
+  for (const std::string& part : split(text, ',')) {
     const std::optional<SocketAddress> address = SocketAddress::parse(part);
     if (!address || std::ranges::count(all, address->family(), &SocketAddress::family) != 0)
       return {};

@@ -44,8 +44,6 @@ class SocketAddress {
   };
 };
 
-// The parts of a list with commas between, without the blanks around them.
-[[nodiscard]] std::vector<std::string> split_at_commas(const std::string& text);
 // One address, or one of each family with a comma between: IPv4 comes first. Empty if the text is
 // anything else.
 [[nodiscard]] std::vector<SocketAddress> parse_addresses(const std::string& text);

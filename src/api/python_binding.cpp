@@ -240,16 +240,12 @@ PythonConnection* driftlock_python1_open(const PythonSettings* settings, const P
   return connection.release();
 }
 
-// The symbols of a library stay.
+// The Python package of release 0.2.0 calls this.
 PythonConnection* driftlock_python1_connect_resuming(const PythonSettings* settings,
                                                      std::int64_t resume_within_ns,
                                                      Handle* failure) {
   const PythonTerms terms{.resume_within_ns = resume_within_ns, .connect_ns = 0, .bell = -1};
   return driftlock_python1_open(settings, &terms, failure);
-}
-
-PythonConnection* driftlock_python1_connect(const PythonSettings* settings, Handle* failure) {
-  return driftlock_python1_connect_resuming(settings, 0, failure);
 }
 
 // Blocks until a pending call has its answer; 0 after driftlock_python1_end().

@@ -1,1 +1,3 @@
-base_dep = declare_dependency(include_directories: root_include)
+base_lib = static_library('driftlock_base', 'formatted.cpp', 'printable.cpp', 'text_lists.cpp', 'time_text.cpp',
+  include_directories: root_include)
+base_dep = declare_dependency(link_with: base_lib, include_directories: root_include)

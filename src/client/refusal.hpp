@@ -22,8 +22,6 @@ inline std::string explain_obstacle(wire::Obstacle obstacle) {
       return "the node cannot write to its state directory";
     case wire::Obstacle::kEtcd:
       return "the node cannot write to etcd";
-    case wire::Obstacle::kOlderNode:
-      return "the cluster has a node that is too old for kept locks";
     default:
       return "the node has not stored it in time";
   }

@@ -94,7 +94,7 @@ PeerMessage MessageTimes::as_read(const PeerMessage& written, Nanoseconds shift_
   marks_[written.from].newest = written.mark;
   PeerMessage message = shifted(written, shift_ns);
   const bool was_set = written.clock_was_set || time_.spread() != 0;
-  if (written.mark == 0 || (!was_set && shift_ns + time_.shift_out() <= 0)) return message;
+  if (!was_set && shift_ns + time_.shift_out() <= 0) return message;
   const auto marked_ns = static_cast<Nanoseconds>(written.repeated_mark - start_);
   const bool is_own = marked_ns <= time_.arrival() && marked_ns > time_.arrival() - kMarkAgeMaxNs;
   message.spread_ns =

@@ -75,14 +75,13 @@ Arrival PeerChannel::admit(std::span<std::uint8_t> datagram, const ClockReading&
   if (!is_between_nodes(datagram) || std::ranges::none_of(keys_, opens)) return Arrival::kForged;
   const auto header = wire::load<wire::Header>(datagram.data());
   const NodeRecord* sender = record_of(route_of(datagram).from);
-  const bool numbered = header.stamp_source != 0;
-  const bool bound = numbered && sender != nullptr && header.session_id == sender->start &&
+  const bool bound = sender != nullptr && header.session_id == sender->start &&
                      header.residence_ns == static_cast<std::uint32_t>(member_.self().start);
   if (bound)
     return windows_[sender->start].take(header.nonce) ? Arrival::kFresh : Arrival::kRepeated;
   const bool dated = header.error_ns != wire::kUnknownError;
   if (dated && saturating_add(header.time_ns, kOldNs) < now.tai.earliest) return Arrival::kRepeated;
-  return !numbered && sender != nullptr && sender->start == 0 ? Arrival::kFresh : Arrival::kUnbound;
+  return Arrival::kUnbound;
 }
 
 std::optional<PeerMessage> message_for(const Member& member, std::span<const std::uint8_t> datagram,

@@ -1,9 +1,6 @@
 // PeerChannel: protects datagrams between nodes against forgery and replay. Each is bound to both
 // incarnations, has a rising number, and is signed or encrypted. Owned by the cluster thread, or
 // the simulator. docs/protocol.md, "Between nodes".
-//
-// Nodes of the first release neither read nor write these fields. Their datagrams are accepted as
-// long as their record shows that release.
 #pragma once
 
 #include <bitset>

@@ -18,7 +18,6 @@ bool RecordedRoster::is_wanted(bool misses_receipt, const ClockReading& now) {
   bool misses_one = misses_receipt;
   Nanoseconds any_heard_ns = kLongAgo;
   for (const auto& [id, peer] : member_.peers()) {
-    if (peer.record.start == 0) return false;  // its release would show the roster as a name
     Promise& last = promises_[id];
     if (peer.got_end_ns > last.end_ns) last = {peer.got_end_ns, now.tai.latest};
     any_heard_ns = std::max(any_heard_ns, last.came_at_ns);

@@ -70,14 +70,11 @@ std::vector<RosterUpdate> RosterSender::step(const ClockReading& now) {
   std::vector<RosterUpdate> updates;
   wake_at_ns_ = kNever;
   for (const auto& [id, peer] : member_.peers()) {
-    if (peer.record.start == 0 || peer.mod_revision == 0) continue;
+    if (peer.record.is_too_old() || peer.mod_revision == 0) continue;
     Receiver& receiver = receivers_[peer.record.start];
     receiver.node = id;
     receiver.start = peer.record.start;
     if (now.state != ClockState::kLost) serve(receiver, now.tai.middle(), updates);
-    // An earlier release would match the copy to a later record than it was made for.
-    if (peer.record.written_ns == 0 && member_.time().shift_out() < 0)
-      std::erase_if(updates, [&](const RosterUpdate& each) { return each.to == receiver.node; });
   }
   if (receivers_.size() > member_.peers().size() && !recorded_.oldest()) {
     std::erase_if(receivers_, [this](const auto& each) {

@@ -17,6 +17,15 @@ subdir('doctor')
 subdir('agent')
 subdir('admin')
 
+command_wiring_lib = static_library('driftlock_command_wiring',
+  command_admin_sources,
+  command_doctor_sources,
+  command_setup_sources,
+  link_with: command_common_lib,
+  dependencies: [node_options_dep, hw_dep, hw_client_dep, hw_http_dep, bpf_dep, etcd_dep, json_dep],
+  cpp_args: '-DDRIFTLOCK_DPDK_DRIVERS=' + dpdk_drivers,
+  override_options: wiring)
+
 # Not `wiring`: unoptimized, the parser of options slows every command down.
 command_lib = static_library('driftlock_command',
   'admin/history.cpp',  # it formats up to 10,000 rows
@@ -28,8 +37,10 @@ command_lib = static_library('driftlock_command',
   'probe.cpp',
   'settings.cpp',
   'signals.cpp',
-  link_with: [command_agent_lib, command_run_lib, command_admin_lib, command_common_lib],
-  dependencies: [bpf_dep, doctor_dep, command_setup_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
+  command_agent_sources,
+  command_run_sources,
+  link_with: [command_wiring_lib, command_common_lib],
+  dependencies: [agent_dep, bpf_dep, job_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
   cpp_args: version_arg)
 install_man('driftlock-clock.1')
 command_man_page = files('driftlock.1')

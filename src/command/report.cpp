@@ -12,6 +12,7 @@
 #include "src/base/json_names.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/settings.hpp"
+#include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -69,15 +70,8 @@ int Report::fail(int code, const std::string& reason, const std::string& message
 }
 
 std::string format_tai(Nanoseconds tai_ns) {
-  const std::time_t seconds = tai_ns / kSecond;
-  std::tm fields{};
-  gmtime_r(&seconds, &fields);
-  std::array<char, 64> date{};
-  std::strftime(date.data(), date.size(), "%Y-%m-%d %H:%M:%S", &fields);
-  std::array<char, 80> text{};
-  std::snprintf(text.data(), text.size(), "%s.%09lld TAI", date.data(),
-                static_cast<long long>(tai_ns % kSecond));
-  return text.data();
+  const auto seconds = static_cast<double>(tai_ns / kSecond);
+  return formatted("{}.{:09} TAI", date_text(seconds, "%F %T"), tai_ns % kSecond);
 }
 
 std::string format_until(Nanoseconds left_ns) {
@@ -93,9 +87,7 @@ std::string format_until(Nanoseconds left_ns) {
   std::strftime(text.data(), text.size(), same_day ? "%H:%M:%S %Z" : "%Y-%m-%d %H:%M:%S %Z",
                 &fields);
   if (left_ns >= 600 * kSecond) return text.data() + (" (in " + format_duration(left_ns) + ")");
-  std::array<char, 32> left{};
-  std::snprintf(left.data(), left.size(), " (in %.1f s)", static_cast<double>(left_ns) / 1e9);
-  return std::string(text.data()) + left.data();
+  return formatted("{} (in {:.1f} s)", text.data(), static_cast<double>(left_ns) / 1e9);
 }
 
 }  // namespace driftlock::cli

@@ -1,38 +1,19 @@
 #include "src/command/words.hpp"
 
+#include <array>
 #include <cmath>
-#include <cstdarg>
 #include <ctime>
 
 #include "src/base/printable.hpp"
 
 namespace driftlock::cli {
 
-std::string formatted(const char* format, ...) {
-  va_list arguments;
-  va_start(arguments, format);
-  std::string text(std::max(std::vsnprintf(nullptr, 0, format, arguments), 0), '\0');
-  va_end(arguments);
-  va_start(arguments, format);
-  std::vsnprintf(text.data(), text.size() + 1, format, arguments);
-  va_end(arguments);
-  return text;
-}
-
 std::string rate_text(double ppb) {
-  return std::fabs(ppb) < 999.5 ? formatted("%.3g ppb", ppb) : formatted("%.4g ppm", ppb / 1e3);
+  return std::fabs(ppb) < 999.5 ? formatted("{:.3g} ppb", ppb) : formatted("{:.4g} ppm", ppb / 1e3);
 }
 
 std::string counted(std::size_t count, const char* noun) {
-  return formatted("%zu %s%s", count, noun, count == 1 ? "" : "s");
-}
-
-std::string joined(const std::vector<std::string>& parts, const char* between) {
-  std::string all;
-  for (const std::string& part : parts) {
-    if (!part.empty()) all.append(all.empty() ? "" : between).append(part);
-  }
-  return all;
+  return formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 std::string date_text(double seconds, const char* format) {
@@ -55,7 +36,7 @@ std::string moment_text(double seconds, table::Calendar calendar) {
     case table::Calendar::kNone:
       break;
   }
-  return formatted("%.9g s", seconds);
+  return formatted("{:.9g} s", seconds);
 }
 
 std::string escaped_markup(std::string_view text) {
@@ -64,7 +45,7 @@ std::string escaped_markup(std::string_view text) {
     if (std::string_view("<>&\"'").find(letter) == std::string_view::npos) {
       escaped += letter;
     } else {
-      escaped += formatted("&#%d;", letter);
+      escaped += formatted("&#{:d};", letter);
     }
   }
   return escaped;

@@ -5,18 +5,18 @@
 #include <string_view>
 #include <vector>
 
+#include "src/base/formatted.hpp"
+#include "src/base/text_lists.hpp"
 #include "src/base/time_text.hpp"
 #include "src/command/text/dates.hpp"
 
 namespace driftlock::cli {
 
-[[nodiscard, gnu::format(printf, 1, 2)]] std::string formatted(const char* format, ...);
 using driftlock::time_text;
 // "12.3 ppb"
 [[nodiscard]] std::string rate_text(double ppb);
 // "1 gap", "2 gaps"
 [[nodiscard]] std::string counted(std::size_t count, const char* noun);
-[[nodiscard]] std::string joined(const std::vector<std::string>& parts, const char* between);
 // Formats with strftime.
 [[nodiscard]] std::string date_text(double seconds, const char* format);
 // As much of the date as is known, else "1234.5 s".

@@ -55,7 +55,7 @@ struct RunSigns {
   std::uint64_t program = 0;  // hash of the program's name in the client's description
   LockPrint lock = 0;         // that it has held or waited for longest; 0: none
   std::uint32_t holds = 0;    // 1 if it holds that lock
-  Usage usage;                // all 0 from an agent of an earlier version
+  Usage usage;                // all 0 if the agent cannot see the process
 };
 
 struct RunReport {

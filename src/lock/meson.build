@@ -3,6 +3,7 @@ subdir('ops')
 subdir('failover')
 subdir('kept')
 
+# Its folders are compiled apart: in one unit, the flattened functions take twice as long to optimize.
 lock_lib = static_library('driftlock_lock',
   'deadlock.cpp',
   'early_grants.cpp',
@@ -20,7 +21,6 @@ lock_lib = static_library('driftlock_lock',
   'take_backs.cpp',
   'waits.cpp',
   lock_kept_sources,
-  objects: wire_lib.extract_all_objects(recursive: false),  # for programs that link this archive by its path
   link_whole: [lock_tables_lib, lock_ops_lib, lock_failover_lib],
   dependencies: wire_dep)
 lock_dep = declare_dependency(link_with: lock_lib, dependencies: wire_dep)

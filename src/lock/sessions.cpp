@@ -94,9 +94,7 @@ wire::OpenReply Sessions::accept(const OpenGate::Open& open, std::uint32_t index
   reply.node_nonce = node_nonce(session, request.client_nonce);
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
-  reply.features = wire::kSeparateHolds | wire::kNamesClients | wire::kPacksGroups |
-                   wire::kParksWaits | wire::kTellsHolds | wire::kReclaimsMany |
-                   wire::kHearsAgents | wire::kKeepsLocks | wire::kResumesHolds;
+  reply.features = wire::kRequiredFeatures;
   if (ledger_.options.sessions.wide_sessions_max != 0) reply.features |= wire::kAddsSlots;
   reply.hold_max_ms = ledger_.namespaces.options(request.namespace_id).hold_max_ms;
   if (ledger_.options.clustered) {
@@ -175,7 +173,7 @@ void Sessions::clock_was_set(Nanoseconds by_ns) {
     Session& session = ledger_.sessions.at(i);
     const bool lasts =
         session.state == SessionState::kActive || session.state == SessionState::kDelayed;
-    // A client of the first release lets its lease grow by a step back.
+    // A client that does not hear of losses lets its lease grow by a step back.
     if (lasts && by_ns < 0 && session.has_client() && !out_.losses.are_heard(i)) {
       authority_.leases.want_horizon(session, session.lease_end_ns);
       authority_.roster.relist(i);

@@ -24,15 +24,6 @@ Nanoseconds nanoseconds_in(float duration_s) {
   return static_cast<Nanoseconds>(static_cast<double>(duration_s) * kSecond);
 }
 
-// An agent of an earlier version reports only the share of the memory limit.
-Usage usage_in(const HostSigns& host, double age_s) {
-  Usage usage;
-  usage.kernel.set_age(age_s + 1.0);
-  if (host.memory != 0)
-    usage.kernel[Resource::kMemory] = {static_cast<float>(host.memory) / HostSigns::kWhole, 1.0F};
-  return usage;
-}
-
 // The latency that a quarter of the clients see in this step; 0 if they are too few to tell.
 float common_latency_of(std::span<const ClientSample> samples) {
   constexpr std::size_t kClientsMin = 4;
@@ -205,16 +196,10 @@ void Predictor::take(const ClientSample& sample, Past& past) {
 }
 
 void Predictor::follow_run(const ClientSample& sample, Past& past) {
-  RunSigns signs = sample.run;
+  const RunSigns& signs = sample.run;
   if (signs.usage.kernel.process == 0) {
-    const bool has_usage = past.run && past.run->signs().usage.kernel.process != 0;
-    if (sample.host.state != HostSigns::kUnknown && !has_usage) {
-      signs.usage = usage_in(sample.host, seconds_between(past.first_ns, sample.at_ns));
-    } else if (past.trends.host().state != HostSigns::kUnknown || !past.run) {
-      return;
-    } else {
-      return past.run->lose_sight();
-    }
+    if (past.run && past.trends.host().state == HostSigns::kUnknown) past.run->lose_sight();
+    return;
   }
   if (past.has_failed) return;
   if (past.run && !past.run->follows(signs)) {

@@ -4,6 +4,8 @@
 
 #include <array>
 
+#include "src/wire/byte_text.hpp"
+
 namespace driftlock {
 namespace {
 
@@ -24,13 +26,7 @@ std::string key_of_name(std::string_view name) {
   std::array<unsigned char, kDigestBytes> digest;
   crypto_generichash(digest.data(), digest.size(),
                      reinterpret_cast<const unsigned char*>(name.data()), name.size(), nullptr, 0);
-  std::string key(name.substr(0, beginning));
-  key += '~';
-  for (const unsigned char byte : digest) {
-    key += "0123456789abcdef"[byte >> 4];
-    key += "0123456789abcdef"[byte & 15];
-  }
-  return key;
+  return std::string(name.substr(0, beginning)) + '~' + to_hex(digest);
 }
 
 }  // namespace driftlock

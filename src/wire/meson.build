@@ -11,6 +11,7 @@ mac_lanes_lib = static_library('driftlock_mac_lanes', 'mac_lanes_avx2.cpp',
   cpp_args: mac_args + (host_machine.cpu_family() == 'x86_64' ? ['-mavx2', '-O3'] : []))
 
 wire_lib = static_library('driftlock_wire',
+  'byte_text.cpp',
   'aes_gcm.cpp',
   'endpoint.cpp',
   'long_name.cpp',

@@ -29,6 +29,11 @@ static_assert(std::endian::native == std::endian::little, "the layout is read in
 using Bytes16 = std::array<std::uint8_t, 16>;
 using PassProof = decltype(OpenReply::pass);
 
+// Every node offers these, and a client refuses a node that lacks one.
+inline constexpr std::uint32_t kRequiredFeatures = kSeparateHolds | kNamesClients | kPacksGroups |
+                                                   kParksWaits | kTellsHolds | kReclaimsMany |
+                                                   kHearsAgents | kKeepsLocks | kResumesHolds;
+
 // Whether an acquire that follows this open is carried out. It would be in clear text.
 [[nodiscard]] constexpr bool takes_acquire(const OpenRequest& request, const OpenReply& reply) {
   return (request.flags & (kWithPass | kEncrypted)) == kWithPass &&

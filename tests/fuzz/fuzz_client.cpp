@@ -206,6 +206,7 @@ wire::OpenReply World::open_reply(Script& script, const Bytes& bytes) {
   wire::OpenReply reply;
   reply.status = shape < 128 ? Status::kOk : static_cast<Status>(shape % 24);
   reply.slots = shape % 8 == 7 ? script.byte() : request.slots;
+  reply.features = wire::kRequiredFeatures;
   reply.cookie.fill(shape);
   reply.node_nonce.fill(shape);
   reply.session_id = 1000 + shape % 4;

@@ -1,5 +1,5 @@
 // Fuzz target: what nodes of a cluster read from each other and from etcd. The first byte chooses
-// the decoder, and whether the rest is given a header and a MAC that pass.
+// the decoder, and whether the rest is given a header that passes.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -20,8 +20,6 @@ using namespace driftlock;
 
 namespace {
 
-const SecretKey kKey{{1, 2, 3, 4}};
-
 std::vector<std::uint8_t> authentic(std::span<const std::uint8_t> records) {
   const std::size_t count = 1 + std::min(records.size() / wire::kRecordBytes, wire::kOpsMax - 1);
   std::vector<std::uint8_t> bytes(wire::datagram_bytes(count));
@@ -32,20 +30,19 @@ std::vector<std::uint8_t> authentic(std::span<const std::uint8_t> records) {
   wire::store(bytes.data(), header);
   std::copy_n(records.begin(), std::min(records.size(), count * wire::kRecordBytes),
               bytes.begin() + sizeof(wire::Header));
-  sign_datagram(kKey, bytes);
   return bytes;
 }
 
 void read_datagram(std::span<const std::uint8_t> bytes) {
-  static_cast<void>(cluster::decode_peer_message(bytes, 1, kKey));
+  if (!cluster::is_between_nodes(bytes)) return;
+  static_cast<void>(cluster::read_peer_message(bytes, 1));
   static_cast<void>(cluster::read_roster_receipt(bytes, 1));
   if (const auto update = cluster::read_roster_update(bytes, 1)) {
     const auto again = cluster::read_roster_update(cluster::write(*update, {}), 1);
     DRIFTLOCK_ASSERT(again && again->slots == update->slots &&
                      again->entries.size() == update->entries.size());
   }
-  if (const auto part =
-          cluster::is_between_nodes(bytes) ? cluster::read_inquiry_part(bytes, 1) : std::nullopt) {
+  if (const auto part = cluster::read_inquiry_part(bytes, 1)) {
     cluster::Inquiries inquiries(part->id - 1);
     inquiries.ask(part->peer, "question", true, 0);
     inquiries.received(*part, 0);
@@ -53,13 +50,13 @@ void read_datagram(std::span<const std::uint8_t> bytes) {
     for (const auto& out : inquiries.turn(0))
       DRIFTLOCK_ASSERT(cluster::is_between_nodes(cluster::write(out, 1, {})));
   }
-  const auto table = cluster::decode_table_message(bytes, 1, kKey);
+  const auto table = cluster::read_table_message(bytes, 1);
   if (!table) return;
   for (const HandedClaim& holder : table->holders) {
     DRIFTLOCK_ASSERT(holder.key_length <= wire::kKeyBytesMax && holder.permits > 0);
   }
   // What was understood is written as it was read.
-  const auto again = cluster::decode_table_message(cluster::encode(*table, {}, kKey), 1, kKey);
+  const auto again = cluster::read_table_message(cluster::write(*table, {}), 1);
   DRIFTLOCK_ASSERT(again && again->slots == table->slots &&
                    again->holders.size() == table->holders.size());
 }

@@ -5,7 +5,6 @@
 
 #include "src/base/assert.hpp"
 #include "src/node/etcd/etcd_grpc.hpp"
-#include "src/node/etcd/etcd_json.hpp"
 #include "src/node/etcd/etcd_space.hpp"
 
 using namespace driftlock;
@@ -15,16 +14,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   cluster::CoordinatorRequest request;
   request.id = 7;
   request.then = {"/driftlock/main/"};
-  for (const long http_status : {200L, 503L}) {
-    const cluster::CoordinatorAnswer answer = etcd_answer(request, http_status, body);
-    DRIFTLOCK_ASSERT(answer.id == request.id);
-    DRIFTLOCK_ASSERT(answer.reached == answer.trouble.empty());
-  }
+  const cluster::CoordinatorAnswer answer = etcd_grpc::answer(request, body);
+  DRIFTLOCK_ASSERT(answer.id == request.id && answer.reached == answer.trouble.empty());
   cluster::CoordinatorAnswer seen;
-  static_cast<void>(etcd_watched(body, seen));
-  static_cast<void>(etcd_token(body));
-  const cluster::CoordinatorAnswer by_grpc = etcd_grpc::answer(request, body);
-  DRIFTLOCK_ASSERT(by_grpc.reached == by_grpc.trouble.empty());
   std::string stream = body;
   while (const auto frame = etcd_grpc::take_frame(stream))
     static_cast<void>(etcd_grpc::watched(*frame, seen));

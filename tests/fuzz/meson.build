@@ -3,7 +3,7 @@
 # tools/fuzz runs that.
 replay_lib = static_library('replay', 'replay.cpp', dependencies: base_dep)
 foreach name, spec : {
-    'backup': [node_settings_dep, 3000],
+    'backup': [node_dep, 3000],
     'client': [client_dep, 5000],
     'cluster': [cluster_dep, 20000],
     'config': [node_options_dep, 5000],
@@ -12,7 +12,7 @@ foreach name, spec : {
     'gossip': [cluster_dep, 5000],
     'keys': [hw_client_dep, 5000],
     'node': [datapath_dep, 2000],
-    'operators': [[node_settings_dep, hw_tls_dep], 3000],
+    'operators': [[node_dep, hw_tls_dep], 3000],
     'peers': [cluster_dep, 100],
     'time_daemons': [hw_dep, 50000],
     'wire': [datapath_dep, 100000],

@@ -27,7 +27,6 @@ MAY_INCLUDE = {
     "job": ("base",),
 }
 PURE_ROOMS = tuple(MAY_INCLUDE)
-FORWARDING_HEADER = re.compile(r'// Forwards .*\n#include ".*"\n')
 
 FORBIDDEN_INCLUDE = re.compile(
     r"^\s*#\s*include\s*[<\"]("
@@ -58,6 +57,7 @@ PURE_SYMBOLS = re.compile(
     r"a?(?:sin|cos|tan)h?[fl]?|atan2[fl]?|sincos[fl]?|nearbyint[fl]?|frexp[fl]?|ldexp[fl]?|cbrt[fl]?|"
     r"isnan|isinf|fmax|__popcountdi2|"  # the last is the compiler's own, without -mpopcnt
     r"crypto_generichash\w*|crypto_shorthash\w*|crypto_verify_\w+|sodium_mem\w+|sodium_increment|"
+    r"sodium_(?:bin2hex|hex2bin|bin2base64|base642bin|base64_encoded_len)|"
     r"crypto_aead_chacha20poly1305_ietf_\w+|crypto_scalarmult\w*|"
     r"HighwayHash\w*|XXH\w+|\w+_mb_mgr\w*|imb_\w+|"
     r"__\w*chk|__stack_chk_fail|__cxa_\w+|__gxx_personality_v0|__dso_handle|_Unwind_\w+|__tls_get_addr|"
@@ -92,8 +92,6 @@ def has_leave(room, words):
 
 def check_source(path, top):
     text = path.read_text(encoding="utf-8")
-    if FORWARDING_HEADER.fullmatch(text):
-        return
     room = room_of(path, top)
     for number, line in enumerate(text.splitlines(), 1):
         where = f"{path.relative_to(top)}:{number}"

@@ -20,6 +20,7 @@ bool serve_open(std::uint8_t* record) {
   const auto request = wire::load<wire::OpenRequest>(record);
   wire::OpenReply reply;
   reply.slots = request.slots;
+  reply.features = wire::kRequiredFeatures;
   reply.session_id = ++last;
   wire::store(record, reply);
   return true;

@@ -5,7 +5,8 @@ threads_dep = dependency('threads')
 sodium_dep = dependency('libsodium', kwargs: system)
 xxhash_dep = dependency('libxxhash', version: '>=0.8', kwargs: system)
 # If toml++ or prometheus-cpp is not installed, Meson fetches it by its file in wraps/.
-tomlplusplus_dep = dependency('tomlplusplus', version: '>=3', default_options: ['default_library=static'], kwargs: system)
+tomlplusplus_dep = dependency('tomlplusplus', version: '>=3', default_options: ['default_library=static', 'build_lib=true'],
+  kwargs: system)
 toml_lib = static_library('driftlock_toml', 'toml.cpp', override_options: wiring,
   dependencies: tomlplusplus_dep.partial_dependency(compile_args: true, includes: true))
 highwayhash_dep = cpp.find_library('highwayhash', required: get_option('highwayhash'))

@@ -44,7 +44,6 @@ const (
 // The operation of a record.
 const (
 	opNone            = 0
-	opNotice          = 0
 	opOpen            = 1
 	opRenew           = 2
 	opAcquire         = 3
@@ -59,7 +58,6 @@ const (
 	opMore            = 12
 	opAskRenewal      = 13
 	opAdvance         = 14
-	opKeep            = 14
 	opRecall          = 15
 	opProbeReport     = 16
 	opSlotMap         = 17
@@ -125,7 +123,8 @@ const (
 	flagOffersAESGCM  = 1 << 5
 )
 
-// What a node offers to a session.
+// What a node offers to a session. Every node offers 0 to 2, 5 to 8, 12 and 13, and a client may refuse a node that
+// does not.
 const (
 	featureSeparateHolds  = 1 << 0
 	featureNamesClients   = 1 << 1
@@ -188,12 +187,11 @@ const (
 	flagOfThisSession = 1 << 0
 )
 
-// Why a node cannot store a change.
+// Why a node cannot store a change. The number 3 is reserved.
 const (
-	obstacleNone      = 0
-	obstacleDisk      = 1
-	obstacleEtcd      = 2
-	obstacleOlderNode = 3
+	obstacleNone = 0
+	obstacleDisk = 1
+	obstacleEtcd = 2
 )
 
 // What claim a client has on a lock.

@@ -15,8 +15,8 @@ endforeach
 
 # Objects, because a static library would bring its shared dependencies along.
 objects = []
-foreach part : [libdriftlock, hw_client_lib, hw_os_lib, client_session_lib, client_routing_lib, client_blocking_lib,
-                wire_lib, mac_lanes_lib, mac_lanes_512_lib, toml_lib]
+foreach part : [libdriftlock, hw_client_lib, hw_os_lib, client_lib, wire_lib, base_lib,
+                mac_lanes_lib, mac_lanes_512_lib, toml_lib]
   objects += part.extract_all_objects(recursive: false)
 endforeach
 has_glibc = cpp.has_header('gnu/libc-version.h')

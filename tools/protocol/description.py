@@ -41,7 +41,7 @@ class Constant:
 @dataclass
 class Value:
     number: int
-    names: list[str]  # the others are aliases of the first
+    name: str
     entry: Entry
 
 
@@ -172,9 +172,9 @@ def _enum(entry: Entry) -> Enum:
     for member in entry.members:
         if len(member.words) < 2:
             raise member.mistake("expected a number and a name")
-        value = Value(_number(member, member.words[0]), member.words[1].split("|"), member)
+        value = Value(_number(member, member.words[0]), member.words[1], member)
         if values and value.number <= values[-1].number:
-            raise member.mistake(f"the number of {value.names[0]} is not above that of {values[-1].names[0]}")
+            raise member.mistake(f"the number of {value.name} is not above that of {values[-1].name}")
         values.append(value)
     return Enum(entry.words[0], entry.words[1], values, entry)
 

@@ -55,18 +55,18 @@ def _bits(enum: Enum) -> list[str]:
     kind = _TYPES["u32" if enum.kind == "features" else "u8"]
     return [line for value in enum.values
             for line in (*comment(value.entry.text, "// "),
-                         f"inline constexpr {kind} k{camel(value.names[0])} = 1U << {value.number};")]
+                         f"inline constexpr {kind} k{camel(value.name)} = 1U << {value.number};")]
 
 
 def _enum(enum: Enum) -> list[str]:
     lines = [f"enum class {enum.name} : std::uint8_t {{"]
     for value in enum.values:
-        lines += [*comment(value.entry.text, "  // "), *(f"  k{camel(name)} = {value.number}," for name in value.names)]
+        lines += [*comment(value.entry.text, "  // "), f"  k{camel(value.name)} = {value.number},"]
     lines.append("};")
     if enum.entry.has("named") or enum.kind == "operations":
         lines.append(f"inline constexpr std::size_t k{enum.name}Count = {len(enum.values)};")
     if enum.entry.has("named"):
-        names = ", ".join(f'"{value.names[0]}"' for value in enum.values)
+        names = ", ".join(f'"{value.name}"' for value in enum.values)
         lines.append(f"inline constexpr std::array<const char*, k{enum.name}Count> k{enum.name}Names{{{names}}};")
     return lines
 
@@ -74,7 +74,7 @@ def _enum(enum: Enum) -> list[str]:
 def _rows(operations: Enum) -> list[str]:
     rows = []
     for value in operations.values:
-        name, entry = value.names[0], value.entry
+        name, entry = value.name, value.entry
         label = entry.option("label").replace("+", " ") or name
         properties = "".join(f".{member} = true, " for tag, member in _PROPERTIES.items() if entry.has(tag))
         right = camel(entry.option("right") or "none")
@@ -87,7 +87,7 @@ def _member(field: Field, protocol: Protocol) -> str:
     if field.type.startswith("bytes"):
         return f"std::array<std::uint8_t, {field.size}> {name}{{}};"
     if field.type in protocol.enums:
-        default = field.default or protocol.enums[field.type].values[0].names[0]
+        default = field.default or protocol.enums[field.type].values[0].name
         return f"{field.type} {name} = {field.type}::k{camel(default)};"
     default = f"k{camel(field.default)}" if field.default in protocol.constants else field.default or "0"
     return f"{_TYPES[field.type]} {name} = {default};"
@@ -130,6 +130,6 @@ def _offsets(protocol: Protocol) -> list[str]:
     for prefix, record in (("header", "Header"), ("record", "AnyRequest")):
         values += [(f"{prefix}_{each.name}_at", str(each.offset)) for each in protocol.records[record].own]
     for enum in ("Kind", "Op"):
-        values += [(f"{enum}_{each.names[0]}", str(each.number)) for each in protocol.enums[enum].values]
+        values += [(f"{enum}_{each.name}", str(each.number)) for each in protocol.enums[enum].values]
     return [f"// {NOTICE}", "#ifndef DRIFTLOCK_BPF_WIRE_LAYOUT_H", "#define DRIFTLOCK_BPF_WIRE_LAYOUT_H", "", "enum {",
             *(f"  WIRE_{upper(name)} = {value}," for name, value in values), "};", "", "#endif"]

@@ -15,8 +15,8 @@ def files(protocol: Protocol) -> dict[str, list[str]]:
     for enum in protocol.enums.values():
         prefix, kind = _PREFIXES.get(enum.kind, enum.name), _TYPES.get(enum.name, "")
         lines += ["", *comment(enum.entry.text, "// ", _WIDTH), "const ("]
-        lines += [f"{_name(prefix, name)} {kind} = {'1 << ' if enum.is_bits() else ''}{value.number}"
-                  for value in enum.values for name in value.names]
+        lines += [f"{_name(prefix, value.name)} {kind} = {'1 << ' if enum.is_bits() else ''}{value.number}"
+                  for value in enum.values]
         lines.append(")")
     for record in protocol.records.values():
         lines += _record(record) if record.is_for("go") and record.own else []

@@ -32,7 +32,7 @@ def _table(head: list[str], rows: list[list[str]]) -> str:
 
 def _enum(enum: Enum) -> str:
     head = ["bit" if enum.is_bits() else "value", "name", "meaning"]
-    rows = [[str(each.number), " or ".join(each.names), each.entry.text] for each in enum.values]
+    rows = [[str(each.number), each.name, each.entry.text] for each in enum.values]
     if enum.kind == "operations":
         head.insert(2, "request slot")
         for row, each in zip(rows, enum.values):

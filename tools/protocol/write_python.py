@@ -11,7 +11,7 @@ def files(protocol: Protocol) -> dict[str, list[str]]:
     lines += [f"{upper(each.name)} = {each.value}" for each in protocol.constants.values()]
     for bits in filter(Enum.is_bits, protocol.enums.values()):
         lines += ["", *comment(bits.entry.text, "# ", _WIDTH)]
-        lines += [f"{upper(each.names[0])} = 1 << {each.number}" for each in bits.values]
+        lines += [f"{upper(each.name)} = 1 << {each.number}" for each in bits.values]
     for enum in protocol.enums.values():
         lines += [] if enum.is_bits() else _enum(enum)
     for record in protocol.records.values():
@@ -21,7 +21,7 @@ def files(protocol: Protocol) -> dict[str, list[str]]:
 
 def _enum(enum: Enum) -> list[str]:
     lines = ["", "", f"class {enum.name}(enum.IntEnum):", *_docstring(enum.entry.text)]
-    lines += [f"    {upper(name)} = {value.number}" for value in enum.values for name in value.names]
+    lines += [f"    {upper(value.name)} = {value.number}" for value in enum.values]
     if enum.entry.has("open"):
         lines += ["    UNKNOWN = 255", "", "    @classmethod",
                   f'    def _missing_(cls, value: object) -> "{enum.name}":', "        return cls.UNKNOWN"]
@@ -48,7 +48,7 @@ def _member(field: Field, record: Record, protocol: Protocol) -> str:
     if field.type.startswith("bytes"):
         return f'{name}: bytes = b""'
     if field.type in protocol.enums:
-        first = default or protocol.enums[field.type].values[0].names[0]
+        first = default or protocol.enums[field.type].values[0].name
         return f"{name}: {field.type if _is_open(field, protocol) else 'int'} = {field.type}.{upper(first)}"
     return f"{name}: {'float' if field.type == 'f32' else 'int'} = {upper(default) or 0}"
 

@@ -1,6 +1,5 @@
-hw_ntp_lib = static_library('driftlock_hw_ntp',
+hw_ntp_sources = files(
   'chrony_client.cpp',
   'chrony_message.cpp',
   'chrony_source.cpp',
-  'ntpd_source.cpp',
-  dependencies: clock_dep)
+  'ntpd_source.cpp')

@@ -1,8 +1,8 @@
 #include "hw/clock/ptp/pmc_message.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include "hw/clock/big_endian.hpp"
+#include "src/base/formatted.hpp"
 
 namespace driftlock {
 namespace {
@@ -132,10 +132,8 @@ std::string_view to_string(PtpPortState state) {
 }
 
 std::string to_string(const PtpClockIdentity& id) {
-  std::array<char, 24> text{};
-  std::snprintf(text.data(), text.size(), "%02x%02x%02x.%02x%02x.%02x%02x%02x", id[0], id[1], id[2],
-                id[3], id[4], id[5], id[6], id[7]);
-  return text.data();
+  return formatted("{:02x}{:02x}{:02x}.{:02x}{:02x}.{:02x}{:02x}{:02x}", id[0], id[1], id[2], id[3],
+                   id[4], id[5], id[6], id[7]);
 }
 
 std::optional<Nanoseconds> accuracy_ns(std::uint8_t accuracy) {

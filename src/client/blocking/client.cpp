@@ -12,6 +12,8 @@
 namespace driftlock {
 namespace {
 
+constexpr const char* kTooOld = " is too old: this client needs driftlock 0.2.0 or later there";
+
 using client::Completion;
 using client::Operation;
 using client::Verdict;
@@ -123,9 +125,7 @@ Status Client::wait_until_open() {
       return Error{who +
                    " refuses a session: bad_request; is its limits.slots_per_session below 2?"};
     }
-    if (refusal == wire::Status::kBadVersion && options_.session.may_resume())
-      return Error{who + " cannot resume locks: this client needs a newer node"};
-    if (refusal == wire::Status::kBadVersion) return Error{who + " is too old to encrypt"};
+    if (refusal == wire::Status::kBadVersion) return Error{who + kTooOld};
     return Error{who + " refuses a session: " + wire::to_string(*refusal)};
   }
   if (hint_ == wire::Status::kBadVersion) {
@@ -149,8 +149,8 @@ Error Client::unanswered(const Completion& completion) const {
     return Error{"the session with " + options_.node_name +
                  " was lost; all its locks are to be taken as gone"};
   }
-  if (options_.session.may_resume() && core_.is_refused_with(wire::Status::kBadVersion))
-    return Error{"a node cannot resume locks: this client needs a newer node"};
+  if (core_.is_refused_with(wire::Status::kBadVersion))
+    return Error{std::string("a node") + kTooOld};
   if (core_.is_refused_with(wire::Status::kFull))
     return Error{"a node has no room for another session: raise its limits.sessions_max"};
   const std::string reason = transport_error_.empty() ? "no answer" : transport_error_;

@@ -184,7 +184,7 @@ struct LockClaims {
   std::uint32_t holders = 0;
   std::uint32_t waiters = 0;
   std::uint64_t token = 0;  // the newest holder's; 0 while nobody has it
-  // Holders, then waiters in order, as many as fit one datagram. Empty from an older node.
+  // Holders, then waiters in order, as many as fit one datagram.
   std::vector<Claimant> claimants;
   bool follows_gap = false;          // in a watch: changes before this one may have been missed
   Nanoseconds expected_wait_ns = 0;  // of this client's wait, or of a new one; 0: unknown

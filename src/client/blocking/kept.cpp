@@ -2,6 +2,9 @@
 
 #include <charconv>
 
+#include "src/base/formatted.hpp"
+#include "src/base/text_lists.hpp"
+
 namespace driftlock {
 namespace {
 
@@ -59,9 +62,7 @@ Result<wire::Reply> ask_to_store(Client& client, wire::Op op, const client::Lock
 }  // namespace
 
 Result<KeptHandle> KeptHandle::parse(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";  // as a handle has that was read from a file
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
+  text = stripped(text);  // it may come from a file
   KeptHandle handle;
   std::string_view rest = text.substr(std::min(text.size(), kHandlePrefix.size()));
   if (text.starts_with(kHandlePrefix) && take_field(rest, handle.name.namespace_id, 10) &&
@@ -74,18 +75,11 @@ Result<KeptHandle> KeptHandle::parse(std::string_view text) {
 }
 
 std::string KeptHandle::text() const {
-  std::string text = std::string(kHandlePrefix) + std::to_string(name.namespace_id) + ":" +
-                     std::to_string(token) + ":";
-  for (std::size_t digit = kSecretDigits; digit-- > 0;)
-    text += "0123456789abcdef"[secret >> 4 * digit & 15];
-  text += ':';
+  std::string text =
+      formatted("{}{}:{}:{:0{}x}:", kHandlePrefix, name.namespace_id, token, secret, kSecretDigits);
   for (const char each : name.text()) {
-    const auto byte = static_cast<std::uint8_t>(each);
-    if (is_plain_in_handle(each)) {
-      text += each;
-    } else {
-      text += {'%', "0123456789ABCDEF"[byte >> 4], "0123456789ABCDEF"[byte & 15]};
-    }
+    text += is_plain_in_handle(each) ? std::string(1, each)
+                                     : formatted("%{:02X}", static_cast<std::uint8_t>(each));
   }
   return text;
 }
@@ -123,8 +117,7 @@ Result<wire::Reply> release_kept(Client& client, const KeptHandle& handle) {
 }
 
 bool may_be_stored_later(const Result<wire::Reply>& answer) {
-  return answer.ok() && answer->status == wire::Status::kNotStored &&
-         wire::as<wire::StoreReply>(answer.value()).obstacle != wire::Obstacle::kOlderNode;
+  return answer.ok() && answer->status == wire::Status::kNotStored;
 }
 
 Status check_value(std::string_view value) {

@@ -1,4 +1,4 @@
-client_blocking_lib = static_library('driftlock_client_blocking',
+client_blocking_sources = files(
   'answer_pages.cpp',
   'client.cpp',
   'client_calls.cpp',
@@ -11,5 +11,4 @@ client_blocking_lib = static_library('driftlock_client_blocking',
   'kept.cpp',
   'lock.cpp',
   'thread_holds.cpp',
-  'work.cpp',
-  dependencies: wire_dep)
+  'work.cpp')

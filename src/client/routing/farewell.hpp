@@ -16,9 +16,9 @@ namespace driftlock::client {
 class Farewell {
  public:
   void begin(std::optional<Will> will, Nanoseconds now_ns) {
+    due_ns_ = will && !will->nodes.empty() ? now_ns + kEveryNs : kNever;
     will_ = std::move(will);
     next_node_ = 0;
-    due_ns_ = will_ && !will_->nodes.empty() ? now_ns + kEveryNs : kNever;
   }
   // True if the client needs another life.
   [[nodiscard]] bool end() {

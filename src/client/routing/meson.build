@@ -1,4 +1,4 @@
-client_routing_lib = static_library('driftlock_client_routing',
+client_routing_sources = files(
   'admission.cpp',
   'cluster_core.cpp',
   'hold_limits.cpp',
@@ -7,5 +7,4 @@ client_routing_lib = static_library('driftlock_client_routing',
   'owner_map.cpp',
   'reclaims.cpp',
   'router.cpp',
-  'service_check.cpp',
-  dependencies: wire_dep)
+  'service_check.cpp')

@@ -342,8 +342,7 @@ bool Operations::await_store(Route routed, const Completion& completion, const L
   routed->was_not_stored = true;
   if (router_.is_closing()) return false;
   if (completion.op == wire::Op::kKeepFor) hurry_value(routed_, routed->operation(), now.local_ns);
-  if (now.local_ns + pause_ns < routed->give_up_ns() && !routed->is_cancelled &&
-      reply.obstacle != wire::Obstacle::kOlderNode) {
+  if (now.local_ns + pause_ns < routed->give_up_ns() && !routed->is_cancelled) {
     routed->link = nullptr;
     routed_.retry_at(*routed, now.local_ns + pause_ns);
     return true;

@@ -86,8 +86,7 @@ bool Cancels::answer_here(const PendingOperation& pending, const LocalTime& now)
       now.local_ns < saturating_add(pending.submitted_ns, operation.wait_ns)) {
     return false;
   }
-  if (operation.wait_ns == 0 && !sender_.is_shut_out(pending.id, operation))
-    return false;  // it gets a request slot shortly
+  if (operation.wait_ns == 0) return false;  // it gets a request slot shortly
   // A very short wait ends before its first datagram. It must still get a lock that is free.
   if (pending.place == 0 && sender_.may_assign(pending)) return false;
   if (silent_from() <= now.local_ns) return false;
@@ -95,7 +94,7 @@ bool Cancels::answer_here(const PendingOperation& pending, const LocalTime& now)
       outcomes_
           .add(pending.id, operation.op, Verdict::kAnswered, now.local_ns - pending.submitted_ns)
           .reply;
-  reply.status = operation.wait_ns == 0 ? wire::Status::kBusy : wire::Status::kTimeout;
+  reply.status = wire::Status::kTimeout;
   return true;
 }
 
@@ -118,9 +117,7 @@ SessionFate Cancels::time_out_due(const LocalTime& now) {
   });
   DRIFTLOCK_MARK("close-without-a-free-slot", close_timed_out);
   if (close_timed_out) return SessionFate::kEnds;
-  // Without separate holds at the node, an own hold may block a try-lock at any time.
-  const bool may_be_answered = has_late_waits_ || !session_.offers(wire::kSeparateHolds);
-  if (may_be_answered && session_.is_open() && silent_from() > now.local_ns) {
+  if (has_late_waits_ && session_.is_open() && silent_from() > now.local_ns) {
     has_late_waits_ = false;
     outbox_.erase_if([&](const PendingOperation& pending) { return answer_here(pending, now); });
   }

@@ -22,7 +22,7 @@ std::size_t Flights::free_slot(const Operation& operation, bool renewing) const 
   }
   const auto found = static_cast<std::size_t>(std::countr_zero(others));
   if (!wire::may_wait(op) || operation.wait_ns == 0) return found;
-  if (!is_crowded() || must_park(operation) || (has_parking_ && must_poll(operation))) return found;
+  if (!is_crowded() || must_park(operation) || must_poll(operation)) return found;
   const auto count = static_cast<std::size_t>(std::popcount(others));
   const bool same = any([&operation](const Flight& flight) {
     return flight.wait_ns > 0 && flight.record.op == wire::Op::kAcquire &&
@@ -47,11 +47,9 @@ bool Flights::has_room(Need need, bool renewing) const {
       return beside_.size() < kBesideMax || std::ranges::count(beside_, 0U, &Flight::id) != 0;
     case Need::kAnySlot:
       return free_others() != 0 || free_brief_slot() != kNoSlot || (!renewing && !is_busy(0));
-    case Need::kSlotToWait:
-      return static_cast<std::size_t>(std::popcount(free_others())) >=
-             (has_parking_ ? 1 : free_to_wait());
     case Need::kSlotToTry:
       return free_others() != 0 || free_brief_slot() != kNoSlot;
+    case Need::kSlotToWait:
     case Need::kSlotForGroup:
       return free_others() != 0;
     case Need::kOwnRule:

@@ -56,11 +56,9 @@ class Flights {
   void widen(std::size_t slots) { slots_.resize(std::max(slots, slots_.size())); }
   [[nodiscard]] std::size_t slot_count() const { return slots_.size(); }
   [[nodiscard]] std::size_t wait_slots() const { return wait_slots_; }
-  void set_parking(bool is_offered) { has_parking_ = is_offered; }
   // Whether a wait that is sent now must leave its request slot again. Waits keep half at most.
   [[nodiscard]] bool must_park(const Operation& operation) const {
-    return has_parking_ && operation.op == wire::Op::kAcquire && operation.wait_ns > 0 &&
-           is_crowded();
+    return operation.op == wire::Op::kAcquire && operation.wait_ns > 0 && is_crowded();
   }
   // Groups cannot be parked. If one would take the last request slot, it is sent as a try instead.
   [[nodiscard]] bool must_poll(const Operation& operation) const {
@@ -244,7 +242,6 @@ class Flights {
   RequestSlotSet taking_again_;      // acquires that re-enter an existing hold
   Nanoseconds give_up_ns_ = kNever;  // no flight is overdue earlier
   Nanoseconds due_ns_ = kNever;      // no flight is due earlier, except those in unsent_
-  bool has_parking_ = false;
   std::uint32_t keep_number_ = 1;
   std::vector<Flight> beside_;
   Flight draft_;  // for a flight without a request slot

@@ -18,18 +18,6 @@ bool asks_for(const Operation& operation, const wire::AcquireRequest& named) {
                      [&name](const GroupMember& member) { return member.name == name; });
 }
 
-bool have_a_lock_in_common(const Operation& a, const Operation& b) {
-  const auto is_named_by_b = [&b](const LockName& name) {
-    return b.group.empty()
-               ? b.name == name
-               : std::any_of(b.group.begin(), b.group.end(),
-                             [&name](const GroupMember& each) { return each.name == name; });
-  };
-  if (a.group.empty()) return is_named_by_b(a.name);
-  return std::any_of(a.group.begin(), a.group.end(),
-                     [&](const GroupMember& each) { return is_named_by_b(each.name); });
-}
-
 bool HeldLocks::is_consistent() const {
   HoldDigest digest = 0;
   std::size_t early = 0;
@@ -49,14 +37,6 @@ HoldDigest HeldLocks::digest() const {
     if (held.early != EarlyUse::kNone) digest -= digest_of_hold(token);
   }
   return digest;
-}
-
-bool HeldLocks::shuts_out(const Operation& operation) const {
-  return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
-    const wire::AcquireRequest& record = each.second.record;
-    if (record.mode == wire::Mode::kSemaphore || !asks_for(operation, record)) return false;
-    return record.mode == wire::Mode::kExclusive || operation.mode != wire::Mode::kShared;
-  });
 }
 
 std::shared_ptr<LockView> HeldLocks::grant(const wire::AcquireRequest& record, wire::Grant grant,

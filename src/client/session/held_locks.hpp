@@ -159,9 +159,6 @@ class HeldLocks {
   // the reclaim and the acquire.
   [[nodiscard]] bool takes_up_first(const Operation& operation) const;
 
-  // Whether a hold of this session conflicts with the operation.
-  [[nodiscard]] bool shuts_out(const Operation& operation) const;
-
   void note_release_sent(const wire::Request& record, const LocalTime& now);
   // The predicted hold time; 0 = not known.
   [[nodiscard]] Nanoseconds predicted_hold(const wire::Request& record) const {
@@ -196,6 +193,5 @@ class HeldLocks {
 
 // Whether the operation asks for the lock, alone or in a group.
 [[nodiscard]] bool asks_for(const Operation& operation, const wire::AcquireRequest& named);
-[[nodiscard]] bool have_a_lock_in_common(const Operation& a, const Operation& b);
 
 }  // namespace driftlock::client

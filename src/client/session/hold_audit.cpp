@@ -8,7 +8,7 @@ void HoldAudit::compare(const wire::RenewReply& renewal, bool should_agree, cons
   // Between two tries to reclaim it, a lock is outside this session, though the node may have it.
   const bool has_reclaimed =
       std::exchange(last_reclaim_, moves_.last_reclaim()) != moves_.last_reclaim();
-  should_agree = should_agree && is_offered_ && moves_.adopting() == 0 && !has_reclaimed;
+  should_agree = should_agree && is_audited_ && moves_.adopting() == 0 && !has_reclaimed;
   const HoldDigest before =
       std::exchange(difference_, should_agree ? renewal.hold_digest - held_.digest() : 0);
   if (difference_ != 0 && difference_ == before && !listing_ &&

@@ -22,8 +22,8 @@ class HoldAudit {
       : held_(held), flights_(flights), outbox_(outbox), moves_(moves) {}
 
   // A resumed session is never audited: this process does not know its holds.
-  void begin_session(bool is_offered) {
-    is_offered_ = is_offered;
+  void begin_session() {
+    is_audited_ = true;
     difference_ = 0;
     listing_.reset();
   }
@@ -51,7 +51,7 @@ class HoldAudit {
   const Flights& flights_;
   Outbox& outbox_;
   LockMoves& moves_;
-  bool is_offered_ = false;
+  bool is_audited_ = false;
   HoldDigest difference_ = 0;  // the node's minus ours, at the last renewal
   Nanoseconds compared_ns_ = kLongAgo;
   OperationId last_reclaim_ = 0;  // at the last renewal

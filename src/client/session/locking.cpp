@@ -41,7 +41,7 @@ void complete(Completion& completion, const Flight& done, const wire::Reply& rep
 }  // namespace
 
 void Locking::begin_session(bool reclaims, const LocalTime& now) {
-  audit_.begin_session(session_.offers(wire::kTellsHolds));
+  audit_.begin_session();
   early_.begin_session();
   return_lost_adoptions(now);
   if (reclaims) start_reclaims(now);

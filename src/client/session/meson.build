@@ -1,4 +1,4 @@
-client_session_lib = static_library('driftlock_client_session',
+client_session_sources = files(
   'cancels.cpp',
   'early_locks.cpp',
   'flights.cpp',
@@ -14,5 +14,4 @@ client_session_lib = static_library('driftlock_client_session',
   'sender.cpp',
   'session_core.cpp',
   'session_lease.cpp',
-  'session_opening.cpp',
-  dependencies: wire_dep)
+  'session_opening.cpp')

@@ -151,7 +151,7 @@ void fill_text_request(const Operation& operation, Flight& flight) {
     record.more_count = wire::kOpsSentMax - 1;
 }
 
-bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& flight) {
+bool fill_group(const std::vector<GroupMember>& group, Flight& flight) {
   if (group.empty() || group.size() > wire::kGroupKeysMax) return false;
   std::vector<std::uint8_t> names;
   for (const GroupMember& member : group) {
@@ -164,7 +164,7 @@ bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& fl
   constexpr std::size_t kBody = sizeof(wire::More::body);
   flight.record.key_length = 0;
   flight.record.key = {};
-  if (may_pack && names.size() > (wire::kOpsSentMax - 1) * kBody) {
+  if (names.size() > (wire::kOpsSentMax - 1) * kBody) {
     flight.record.flags |= wire::kNamesInKey;
     std::copy_n(names.begin(), wire::kKeyBytesMax, flight.record.key.begin());
     names.erase(names.begin(), names.begin() + wire::kKeyBytesMax);

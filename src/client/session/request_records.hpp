@@ -16,12 +16,12 @@ namespace driftlock::client {
                                const HeldLocks& held, Flights& flights, wire::Request& record);
 // Puts the names of a group's locks into the records that follow its request; false if there are
 // none, or too many.
-[[nodiscard]] bool fill_group(const std::vector<GroupMember>& group, bool may_pack, Flight& flight);
+[[nodiscard]] bool fill_group(const std::vector<GroupMember>& group, Flight& flight);
 
 // Puts a text into the records that follow the request.
 void fill_text(const std::string& text, Flight& flight);
 
-// For the operations that a node offers with wire::kKeepsLocks.
+// For the operations on kept locks, values and lists.
 void fill_text_request(const Operation& operation, Flight& flight);
 inline bool is_text_request(wire::Op op) {
   return op >= wire::Op::kKeepFor && op <= wire::Op::kList;

@@ -50,17 +50,11 @@ void set_group_wait(const Operation& operation, bool is_poll, Flight& flight,
 }
 
 // Completes an operation that needs no request slot. False if there is no room.
-bool place_beside(const Operation& operation, std::uint32_t features, Flight& flight,
-                  Flights& flights) {
-  // An older node would parse the following records as requests.
-  const bool names_clients = (features & wire::kNamesClients) != 0;
+bool place_beside(const Operation& operation, Flight& flight, Flights& flights) {
   if (operation.op == wire::Op::kDescribe) {
-    if (!names_clients) return true;
     fill_text(operation.text, flight);
   } else if (is_text_request(operation.op)) {
     fill_text_request(operation, flight);
-  } else if (operation.op == wire::Op::kQuery && !names_clients) {
-    wire::as<wire::QueryRequest>(flight.record).more_count = 0;
   }
   if (operation.wait_ns > 0) flight.parkable = operation;
   flight.more.resize(wire::more_count(flight.record));
@@ -68,16 +62,6 @@ bool place_beside(const Operation& operation, std::uint32_t features, Flight& fl
 }
 
 }  // namespace
-
-bool Sender::is_shut_out(OperationId id, const Operation& wanted) const {
-  if (!wanted.own_hold || session_.offers(wire::kSeparateHolds)) return false;
-  if (held_.shuts_out(wanted) || flights_.must_end_before(wanted)) return true;
-  for (const PendingOperation& earlier : outbox_.pending()) {
-    if (earlier.id == id) return false;
-    if (earlier.operation.own_hold && have_a_lock_in_common(earlier.operation, wanted)) return true;
-  }
-  return false;
-}
 
 // Whether the operation must wait although a request slot is free.
 bool Sender::must_wait(const Submission& asked, const Flight& flight,
@@ -110,16 +94,13 @@ bool Sender::must_wait(const Submission& asked, const Flight& flight,
   }
   const bool passes = operation.own_hold && operation.passes_release;
   return (held_.any_early() && held_.confirms_first(operation)) ||
-         flights_.must_end_before(operation, passes) ||
-         (operation.own_hold && is_shut_out(flight.id, operation));
+         flights_.must_end_before(operation, passes);
 }
 
 bool Sender::may_assign(const PendingOperation& acquire) const {
-  Flight flight;
-  flight.id = acquire.id;
   return flights_.free_slot(acquire.operation, session_.renewals.is_under_way()) !=
              Flights::kNoSlot &&
-         !must_wait(acquire, flight, acquire.operation);
+         !must_wait(acquire, Flight{}, acquire.operation);
 }
 
 bool Sender::assign(const Submission& asked, const Operation& operation,
@@ -153,20 +134,12 @@ bool Sender::assign(const Submission& asked, const Operation& operation,
     locking_.finish(flight, Verdict::kAnswered, answer_to(flight.record, status), now);
     return true;
   };
-  if (operation.op == wire::Op::kAcquireGroup &&
-      !fill_group(operation.group, session_.offers(wire::kPacksGroups), flight)) {
+  if (operation.op == wire::Op::kAcquireGroup && !fill_group(operation.group, flight))
     return answer_here(wire::Status::kBadRequest);
-  }
   if (operation.op == wire::Op::kRelease && held_.release_here(operation))
     return answer_here(wire::Status::kOk);
-  if (!wire::uses_slot(operation.op)) {
-    if (is_text_request(operation.op) && !session_.offers(wire::kKeepsLocks))
-      return answer_here(wire::Status::kBadVersion);
-    return place_beside(operation, session_.features, flight, flights_);
-  }
-  if (operation.own_hold && session_.offers(wire::kSeparateHolds)) {
-    flight.record.flags |= wire::kOwnHold;
-  }
+  if (!wire::uses_slot(operation.op)) return place_beside(operation, flight, flights_);
+  if (operation.own_hold) flight.record.flags |= wire::kOwnHold;
   if (slot == Flights::kNoSlot || must_wait(asked, flight, operation)) return false;
   if (asked.asker == Asker::kMove) {
     prepare_reclaim(held_.find(wire::token_of(flight.record)), session_, flight.record, now);
@@ -195,7 +168,7 @@ void Sender::mark_sent(Flight& flight, const LocalTime& now) {
       // A group acquire has this field at the same offset.
       auto& acquire = wire::as<wire::AcquireRequest>(flight.record);
       if (hold > 0) acquire.predicted_release_ns = now.tai_ns + hold;
-      if (flight.waited_ns > 0 && session_.offers(wire::kSeparateHolds)) {
+      if (flight.waited_ns > 0) {
         acquire.flags |= wire::kWaitedBefore;
         wire::as<wire::RepeatedWaitRequest>(acquire).waiting_since_ns =
             lease_.node_clock().date_of(flight.submitted_ns - flight.waited_ns);

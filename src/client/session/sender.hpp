@@ -26,9 +26,6 @@ class Sender {
   // Completes the flight's record, and plans its next repeat.
   void mark_sent(Flight& flight, const LocalTime& now);
   void repeat_while_queued(Flight& flight, const LocalTime& now);
-  // Whether the program's own hold blocks the acquire. A node without separate holds would count it
-  // as re-entry.
-  [[nodiscard]] bool is_shut_out(OperationId id, const Operation& wanted) const;
 
  private:
   [[nodiscard]] bool must_wait(const Submission& asked, const Flight& flight,

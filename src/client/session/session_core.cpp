@@ -42,8 +42,7 @@ std::optional<Pass> SessionCore::pass(const LocalTime& now) const {
 }
 
 std::optional<Will> SessionCore::will() const {
-  if (!session_.offers(wire::kHearsAgents) || session_.options.fixed_term ||
-      session_.options.life == 0)
+  if (session_.features == 0 || session_.options.fixed_term || session_.options.life == 0)
     return std::nullopt;
   return Will{derive_witness_key(session_.options.client_key, session_.options.life),
               session_.options.client_id,
@@ -347,7 +346,6 @@ void SessionCore::begin_session(const wire::OpenReply& reply, bool reclaims, con
   hold_max_ns_ = reply.hold_max_ms * kMillisecond;
   session_.features = reply.features;
   session_.phase = Phase::kOpen;
-  session_.flights.set_parking(session_.offers(wire::kParksWaits));
   session_.lease.begin();
   locking_.begin_session(reclaims, now);
   session_.lease.learn(reply.lease_end_ns, reply.term_ns);

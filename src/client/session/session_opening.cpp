@@ -82,7 +82,7 @@ std::optional<Channel> Opening::receive(const wire::OpenReply& reply, const wire
   } else if (reply.slots < 2 || reply.slots > wire::kSlotsMax || reply.term_ns <= 0) {
     refuse(wire::Status::kBadRequest, now);
   } else {
-    if (!options_.may_resume() || (reply.features & wire::kResumesHolds) != 0) {
+    if ((reply.features & wire::kRequiredFeatures) == wire::kRequiredFeatures) {
       if (auto channel = handshake_.finish(options_.client_key, reply)) return channel;
     }
     refuse(wire::Status::kBadVersion, now);
@@ -118,8 +118,8 @@ bool Opening::complete(const wire::OpenReply& reply, const LocalTime& now) {
   return had_pass;
 }
 
-// A repeat is short, in case the path drops long datagrams. With the flag for a pass, a node of an
-// earlier release ignores the further records.
+// A repeat is short, in case the path drops long datagrams. With the flag for a pass, a node that
+// sends no map ignores the further records.
 std::size_t Opening::add_map_request(wire::OpenRequest& request, std::span<std::uint8_t> out) {
   if (!wants_map_ || std::exchange(has_asked_for_map_, true)) return 1;
   constexpr std::size_t kFirstMore = 2;

@@ -164,12 +164,6 @@ void KeptWriter::take_changes(std::size_t lcore, const ClockReading& now) {
 
 wire::Obstacle KeptWriter::find_obstacle(const ClockReading& now) const {
   if (unwritten_.empty()) return wire::Obstacle::kNone;
-  const auto is_older = [&](const auto& peer) {
-    return !peer.second.record.keeps_locks &&
-           (seems_alive(peer.second, now) || member_.map().count_of(peer.first) != 0);
-  };
-  if (!member_.map().has_kept && std::ranges::any_of(member_.peers(), is_older))
-    return wire::Obstacle::kOlderNode;
   const bool is_late = has_failed_ || member_.requests().is_late(now) ||
                        is_due(unwritten_.begin()->second.since_ns, kBatchLateNs, now);
   return is_late ? store_.obstacle : wire::Obstacle::kNone;
@@ -185,9 +179,8 @@ std::optional<CoordinatorRequest> KeptWriter::step(StoreRoom room, const ClockRe
   has_brought_ = has_brought_ && std::ranges::any_of(unwritten_, [](const auto& each) {
                    return each.second.is_brought;
                  });
-  gets_on_ = obstacle_ != wire::Obstacle::kOlderNode && room == StoreRoom::kPlenty;
-  member_.giver().want_kept(!unwritten_.empty() && obstacle_ != wire::Obstacle::kOlderNode,
-                            may_seal(now));
+  gets_on_ = room == StoreRoom::kPlenty;
+  member_.giver().want_kept(!unwritten_.empty(), may_seal(now));
   const bool may_write = member_.is_member() && member_.map().has_kept && !batch_ &&
                          is_due(failed_at_ns_, kBatchRetryNs, now);
   if (!may_write || unwritten_.empty()) return std::nullopt;

@@ -5,6 +5,21 @@
 #include "src/base/mark.hpp"
 
 namespace driftlock::cluster {
+namespace {
+
+std::string why_unsuited(const NodeRecord& peer) {
+  const std::string node = "node " + std::to_string(peer.id);
+  if (peer.is_too_old()) {
+    return node + " is too old: " + peer.name +
+           " runs a release before 0.2.0, and this node does not join beside it. Upgrade that "
+           "node, or stop it";
+  }
+  return "the key in cluster.key_file is not that of " + node +
+         ": this node does not join. Copy the file from there, and restart. If that node's state "
+         "directory has the file cluster-keys, copy that too";
+}
+
+}  // namespace
 
 void Admission::consider_join(const ClockReading& now) {
   if (requests_.pending().waits_for(Purpose::kJoin) ||
@@ -12,12 +27,8 @@ void Admission::consider_join(const ClockReading& now) {
     return;
   date_past(now);
   const bool due = now.tai.middle() >= context_.due.request_ns;
-  if (const auto other = peer_with_another_key(peers_, self_, now)) {
-    context_.notes.kept_out(
-        "the key in cluster.key_file is not that of node " + std::to_string(*other) +
-            ": this node does not join. Copy the file from there, and restart. If "
-            "that node's state directory has the file cluster-keys, copy that too",
-        true);
+  if (const NodeRecord* other = find_unsuited(peers_, self_, now)) {
+    context_.notes.kept_out(why_unsuited(*other), true);
     if (now.tai.middle() >= saturating_add(context_.due.request_ns, kSecond))
       requests_.begin_read(now);
     return;

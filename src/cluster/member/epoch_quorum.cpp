@@ -2,13 +2,15 @@
 
 #include <algorithm>
 
+#include "src/base/text_lists.hpp"
+
 namespace driftlock::cluster {
 
 void EpochQuorum::follow(const Peers& peers, bool serves, const ClockReading& now) {
   for (const auto& [id, peer] : peers) {
     if (peer.mod_revision == 0 || removed_.contains(id)) continue;
     voters_[id] = peer.record.peer_endpoint();
-    is_earlier_release_[id] = peer.record.majority == 0;
+    is_too_old_[id] = peer.record.is_too_old();
     unrecorded_since_ns_.erase(id);
   }
   if (!serves || now.state == ClockState::kLost) return;
@@ -24,8 +26,8 @@ void EpochQuorum::remove(NodeId node) {
   removed_.insert(node);
 }
 
-bool EpochQuorum::has_earlier_release() const {
-  return std::ranges::any_of(is_earlier_release_, [this](const auto& each) {
+bool EpochQuorum::has_too_old_voter() const {
+  return std::ranges::any_of(is_too_old_, [this](const auto& each) {
     return each.second && voters_.contains(each.first);
   });
 }
@@ -65,11 +67,11 @@ bool EpochQuorum::listens(Nanoseconds span_ns, const ClockReading& now) {
 }
 
 std::string EpochQuorum::silent() const {
-  std::string ids;
+  std::vector<std::string> ids;
   for (const auto& [id, address] : voters_) {
-    if (!epochs_.contains(id)) ids += (ids.empty() ? "" : ", ") + std::to_string(id);
+    if (!epochs_.contains(id)) ids.push_back(std::to_string(id));
   }
-  return ids;
+  return joined(ids, ", ");
 }
 
 }  // namespace driftlock::cluster

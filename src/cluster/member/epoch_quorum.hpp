@@ -30,8 +30,8 @@ class EpochQuorum {
   // The operator says that the node is gone for good. It has no vote until it is heard again.
   void remove(NodeId node);
   [[nodiscard]] const Voters& voters() const { return voters_; }
-  // Whether a voter's last record was of a release that ignores vouching.
-  [[nodiscard]] bool has_earlier_release() const;
+  // Whether a voter's last record was too old. Such a node may ignore vouching.
+  [[nodiscard]] bool has_too_old_voter() const;
 
   // Forgets answers and the proposal: the coordinator may have been restored since.
   void begin_round();
@@ -57,7 +57,7 @@ class EpochQuorum {
   const NodeId self_;
   Voters voters_;
   std::set<NodeId> removed_;
-  std::map<NodeId, bool> is_earlier_release_;
+  std::map<NodeId, bool> is_too_old_;
   std::map<NodeId, Nanoseconds> unrecorded_since_ns_;
   std::map<NodeId, std::uint32_t> epochs_;  // the highest that each has told in this round
   Nanoseconds listens_until_ns_ = kNever;

@@ -25,7 +25,6 @@ MemberContext::MemberContext(MemberOptions its_options, const Incarnation& incar
   DRIFTLOCK_ASSERT(options.renew_ns > 0 && options.renew_ns < options.ownership_ns);
   self.grace_ns = options.grace_ns;
   self.start = identity.start;
-  self.keeps_locks = true;
 }
 
 // Every node may serve by the lost state until the ownership leases of that state are over. Nobody

@@ -103,12 +103,8 @@ void OwnershipLease::extend(NodeRecord& self, Nanoseconds round_trip_ns, const C
   const Nanoseconds extra_ns =
       is_carried ? 0 : std::min(kRoundTripsPerTerm * round_trip_ns, extra_max_ns);
   const Nanoseconds short_end_ns = saturating_add(now.tai.latest, options_.ownership_ns);
-  // The first release reads the standing as the lease, and would wait for it after a failure.
-  const bool has_old_peer =
-      std::ranges::any_of(peers_, [](const auto& each) { return each.second.record.start == 0; });
-  const Nanoseconds stands_until_ns = std::max(
-      self.stands_until(),
-      saturating_add(short_end_ns, has_old_peer ? options_.quiet_ns() : options_.grace_ns));
+  const Nanoseconds stands_until_ns =
+      std::max(self.stands_until(), saturating_add(short_end_ns, options_.grace_ns));
   // Every renewal has a later end: a standby's copy is matched to the record by it.
   self.lease_end_tai_ns =
       std::max(saturating_add(self.lease_end_tai_ns, 1), saturating_add(short_end_ns, extra_ns));

@@ -11,17 +11,21 @@ bool seems_alive(const PeerState& peer, const ClockReading& now) {
          now.estimate_ns < std::max(peer.record.lease_end_tai_ns, peer.promised_end_ns);
 }
 
+bool suits(const NodeRecord& peer, const NodeRecord& self) {
+  return !peer.is_too_old() && self.shares_keys_with(peer);
+}
+
 std::vector<OwnerEndpoint> living(const Peers& peers, const NodeRecord& self, bool serves,
                                   const ClockReading& now) {
   std::vector<OwnerEndpoint> endpoints;
   endpoints.reserve(peers.size() + 1);
   const auto add = [&](const NodeRecord& record) {
-    if (record.state != NodeState::kUp || !self.shares_keys_with(record)) return;
+    if (record.state != NodeState::kUp) return;
     for (std::uint16_t shard = 0; shard < record.shards; ++shard)
       endpoints.push_back({record.id, shard});
   };
   for (const auto& [id, peer] : peers) {
-    if (seems_alive(peer, now)) add(peer.record);
+    if (seems_alive(peer, now) && suits(peer.record, self)) add(peer.record);
   }
   if (serves) add(self);
   std::sort(endpoints.begin(), endpoints.end());
@@ -48,18 +52,19 @@ bool misses_a_peer(const Peers& peers, const ClockReading& now) {
   });
 }
 
-// Records of dead nodes are ignored: all nodes may have been given a new key at once.
-std::optional<NodeId> peer_with_another_key(const Peers& peers, const NodeRecord& self,
-                                            const ClockReading& now) {
+// Records of dead nodes are ignored: all nodes may have got a new key or release at once.
+const NodeRecord* find_unsuited(const Peers& peers, const NodeRecord& self,
+                                const ClockReading& now) {
   const auto other = std::ranges::find_if(peers, [&](const auto& each) {
     const PeerState& peer = each.second;
+    // A renewal counts from its arrival too, in case a clock is wrong.
+    const Nanoseconds lives_ns =
+        std::max(peer.record.lease_end_tai_ns, peer.seen_to_renew ? peer.read_at_ns : kLongAgo);
     const bool may_live =
-        peer.seen_to_renew || now.tai.earliest <= saturating_add(peer.record.lease_end_tai_ns,
-                                                                 peer.record.grace_ns + kSecond);
-    return peer.mod_revision != 0 && may_live && !self.shares_keys_with(peer.record);
+        now.tai.earliest <= saturating_add(lives_ns, peer.record.grace_ns + kSecond);
+    return peer.mod_revision != 0 && may_live && !suits(peer.record, self);
   });
-  if (other == peers.end()) return std::nullopt;
-  return other->first;
+  return other == peers.end() ? nullptr : &other->second.record;
 }
 
 }  // namespace driftlock::cluster

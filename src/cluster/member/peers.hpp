@@ -44,10 +44,11 @@ using Peers = std::map<NodeId, PeerState>;
 [[nodiscard]] Nanoseconds longest_grace(const Peers& peers, Nanoseconds own_ns);
 // Whether a node on record has neither renewed its lease nor been heard.
 [[nodiscard]] bool misses_a_peer(const Peers& peers, const ClockReading& now);
-// A node that may be alive and shares no key with this one.
-[[nodiscard]] std::optional<NodeId> peer_with_another_key(const Peers& peers,
-                                                          const NodeRecord& self,
-                                                          const ClockReading& now);
+// Whether two nodes can serve in one cluster.
+[[nodiscard]] bool suits(const NodeRecord& peer, const NodeRecord& self);
+// A node that may be alive and does not suit this one, or null.
+[[nodiscard]] const NodeRecord* find_unsuited(const Peers& peers, const NodeRecord& self,
+                                              const ClockReading& now);
 // The lcores that can take slots, ordered by id. This node's are included if it `serves`.
 [[nodiscard]] std::vector<OwnerEndpoint> living(const Peers& peers, const NodeRecord& self,
                                                 bool serves, const ClockReading& now);

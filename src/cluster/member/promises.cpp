@@ -31,7 +31,7 @@ bool Promises::is_stuck(const ClockReading& now) const {
 // An owner that is not asked may serve under epochs that a restore of the coordinator loses. Only a
 // lapse makes this node allow for those (absence.hpp), or a take-over from a peer that has retired.
 bool Promises::may_be_vouched_for() const {
-  if (!context_.is_member() || !lease_.is_among_majority() || quorum_.has_earlier_release())
+  if (!context_.is_member() || !lease_.is_among_majority() || quorum_.has_too_old_voter())
     return false;
   std::uint32_t slots = map_.count_of(self_.id);
   for (const auto& [id, peer] : peers_)
@@ -157,14 +157,13 @@ void Promises::received(const PeerMessage& message) {
   }
   if (now.state != ClockState::kLost) peer.heard_at_ns = now.tai.latest;
   if (message.op == PeerOp::kAsk) {
-    peer.renewed_at_ns = message.renewed_at_ns == 0 ? kNever : message.renewed_at_ns;
+    peer.renewed_at_ns = message.renewed_at_ns;
     expect_next_question(peer, message, now);
     return promise(message, now);
   }
   if (message.op == PeerOp::kYield) reporters_.push_back(message.sequence);
   if (message.op != PeerOp::kPromise || message.incarnation != self_.incarnation) return;
-  // The first release may promise while its own swap is open.
-  const bool knows_its_map = peer.record.start != 0 && message.map_version <= map_.version;
+  const bool knows_its_map = message.map_version <= map_.version;
   lease_.promised(peer, message.sequence, knows_its_map, now);
   if (message.retires && knows_its_map) {
     peer.retired_start = peer.record.start;

@@ -82,7 +82,7 @@ void StoreRequests::put_map(SlotMap map, CoordinatorRequest& request, const Cloc
   DRIFTLOCK_ASSERT_IN_TESTS(may_follow(map, view_.map()));
   map.version = std::max(map.version, context_.past.least_version);
   const ClockNow clock(later_by(now, context_.time.jumped()));
-  map.first_token = context_.tokens.first_token_for(map, view_.map(), view_.peers(), clock);
+  map.first_token = context_.tokens.first_token_for(map, view_.map(), clock);
   std::string written = std::to_string(context_.time.stamp().tai.earliest);
   if (map.first_token != 0) written += " " + std::to_string(map.first_token);
   request.puts.push_back({keys_.map(), encode(later_by(map, context_.time.shift_out())), 0});

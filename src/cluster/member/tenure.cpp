@@ -73,11 +73,12 @@ void Tenure::renew_now() {
 std::uint16_t Tenure::majority_to_record(const ClockReading& now) const {
   const auto has_died = [&](const auto& each) {
     const PeerState& peer = each.second;
-    return quorum_.voters().contains(each.first) && peer.record.majority != 0 &&
+    return quorum_.voters().contains(each.first) && peer.record.id != 0 &&
            now.tai.earliest > std::max(peer.record.stands_until(), peer.promised_end_ns);
   };
   const bool is_last = context_.is_member() && quorum_.voters().size() == 1 &&
-                       view_.peers().size() == 1 && has_died(*view_.peers().begin()) &&
+                       !quorum_.has_too_old_voter() && view_.peers().size() == 1 &&
+                       has_died(*view_.peers().begin()) &&
                        view_.map().count_of(self_.id) == kSlotCount;
   return is_last ? kLastOfTwo : std::max<std::uint16_t>(majority_of(quorum_.voters()), 2);
 }

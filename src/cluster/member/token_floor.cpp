@@ -5,13 +5,6 @@
 #include "src/base/mark.hpp"
 
 namespace driftlock::cluster {
-namespace {
-
-bool lacks_lanes(const Peers::value_type& peer) {
-  return peer.second.record.id != 0 && peer.second.record.tokens_end == 0;
-}
-
-}  // namespace
 
 void TokenFloor::follow(const SlotMap& map, SteadyInstant seen) {
   highest_epoch_ = std::max(highest_epoch_, map.highest_epoch());
@@ -40,7 +33,7 @@ std::uint64_t TokenFloor::end_at(SteadyInstant time) const {
 }
 
 std::uint64_t TokenFloor::first_token_for(const SlotMap& next, const SlotMap& before,
-                                          const Peers& peers, const ClockNow& now) const {
+                                          const ClockNow& now) const {
   const std::uint32_t former_epoch = before.highest_epoch();
   std::uint32_t lowest_epoch = kEpochEnd;  // of the new ones
   for (const SlotEntry& slot : next.slots) {
@@ -54,8 +47,7 @@ std::uint64_t TokenFloor::first_token_for(const SlotMap& next, const SlotMap& be
       tokens_end_of(next.highest_epoch()) <= token_at(now.tai(now.earliest()));
   const bool is_ahead = clock == 0 || given > clock + kTokensAheadMax;
   DRIFTLOCK_MARK("tokens-ahead-of-the-clock", is_ahead && before.first_token != 0);
-  const bool uses_ranges = ranges_are_past || is_ahead || std::ranges::any_of(peers, lacks_lanes);
-  if (uses_ranges && !needs_lanes_) return 0;
+  if ((ranges_are_past || is_ahead) && !needs_lanes_) return 0;
   return follows_clock_ ? std::max(given, std::min(clock, first_token_of(lowest_epoch))) : given;
 }
 

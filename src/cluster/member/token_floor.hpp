@@ -3,14 +3,14 @@
 //
 // Invariants:
 //  - end_at() is above every token that the maps seen so far allow until that time.
-//  - A new epoch's range is above all earlier tokens. So a cluster may always count in that range,
-//    as earlier releases do; the service then merely runs ahead of the clock for a while.
+//  - A new epoch's range is above all earlier tokens. So a cluster may always count in that range;
+//    the service then merely runs ahead of the clock for a while.
 #pragma once
 
 #include <cstdint>
 
 #include "src/cluster/member/member_options.hpp"
-#include "src/cluster/member/peers.hpp"
+#include "src/cluster/records/node_record.hpp"
 #include "src/lock/failover/tokens.hpp"
 
 namespace driftlock::cluster {
@@ -33,7 +33,7 @@ class TokenFloor {
   [[nodiscard]] std::uint64_t end_at(SteadyInstant time) const;
   // SlotMap::first_token for a map that follows `before`.
   [[nodiscard]] std::uint64_t first_token_for(const SlotMap& next, const SlotMap& before,
-                                              const Peers& peers, const ClockNow& now) const;
+                                              const ClockNow& now) const;
 
  private:
   const bool needs_lanes_;

@@ -2,14 +2,16 @@
 
 #include <algorithm>
 
+#include "src/base/text_lists.hpp"
+
 namespace driftlock::cluster {
 
 std::string describe_awaited(const std::vector<NodeId>& unclear, NodeId self) {
-  std::string ids;
+  std::vector<std::string> ids;
   for (const NodeId id : unclear) {
-    if (id != self) ids += (ids.empty() ? "" : ", ") + std::to_string(id);
+    if (id != self) ids.push_back(std::to_string(id));
   }
-  return "silent nodes may still serve without this one (node " + ids +
+  return "silent nodes may still serve without this one (node " + joined(ids, ", ") +
          "). Start them, or let them reach etcd. If one is gone for good, run `driftlock cluster "
          "remove ID` here. If it still serves, two clients can then hold one lock";
 }
@@ -58,7 +60,6 @@ VouchStatement Vouching::statement(const ClockReading& now) const {
 void Vouching::heard(const PeerMessage& message, const ClockReading& now) {
   if (now.state == ClockState::kLost) return;
   VouchStatement said = message.vouched;
-  if (said.stated_at_ns == 0) said = {now.tai.earliest, kLongAgo, kLongAgo};  // it never vouches
   said.stated_at_ns = saturating_add(said.stated_at_ns, -message.spread_ns);
   said.vouched_at_ns = saturating_add(said.vouched_at_ns, -message.spread_ns);
   said.stated_at_ns = std::min(said.stated_at_ns, now.tai.latest);  // its clock may be wrong

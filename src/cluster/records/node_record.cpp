@@ -1,18 +1,19 @@
 #include "src/cluster/records/node_record.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "src/cluster/records/bytes.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock::cluster {
 namespace {
 
 constexpr std::uint32_t kRecordMagic = 0x324E4C44;  // "DLN2"
-constexpr std::uint8_t kSealsKept = 2;              // in the byte of keeps_locks
+constexpr std::uint8_t kPlainKept = 1;
+constexpr std::uint8_t kSealsKept = 2;
 
-// The first version refuses a record with further fields, but takes any name. So these follow the
-// name, which has no blanks, in hexadecimal digits.
+// Release 0.2.0 refuses a longer record. So further fields follow the name, which has no blanks, in
+// hexadecimal digits.
 constexpr std::string_view kMoreMark = " more=";
 constexpr std::string_view kIpv6Mark = " ipv6=";
 constexpr std::array kIpv6Fields{&NodeRecord::ipv6, &NodeRecord::peer_ipv6,
@@ -20,11 +21,8 @@ constexpr std::array kIpv6Fields{&NodeRecord::ipv6, &NodeRecord::peer_ipv6,
 
 // Nothing where all of them are 0.
 std::string appendix(std::string_view mark, const std::string& bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   if (bytes.find_first_not_of('\0') == std::string::npos) return "";
-  std::string text(mark);
-  for (const char byte : bytes) text += {kDigits[byte >> 4 & 15], kDigits[byte & 15]};
-  return text;
+  return std::string(mark) + to_hex(bytes);
 }
 
 // Takes the last one off the name and has it read. False where it is damaged.
@@ -32,16 +30,10 @@ template <typename Read>
 bool take_appendix(std::string& name, std::string_view mark, const Read& read) {
   const std::size_t found = name.find(mark);
   if (found == std::string::npos) return true;
-  std::string bytes;
-  for (std::size_t at = found + mark.size(); at < name.size(); at += 2) {
-    const char* digits = &name[at];
-    std::uint8_t byte = 0;
-    if (at + 2 > name.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
-      return false;
-    bytes += static_cast<char>(byte);
-  }
+  const std::optional<std::string> bytes = from_hex(name.substr(found + mark.size()));
+  if (!bytes) return false;
   name.resize(found);
-  Reader reader(bytes);
+  Reader reader(*bytes);
   return read(reader);
 }
 
@@ -49,13 +41,9 @@ std::string long_name(const NodeRecord& record) {
   Writer more;
   more.put(record.standing_ns).put(record.start).put(static_cast<std::uint8_t>(record.keys.size()));
   for (const std::uint32_t key : record.keys) more.put(key);
-  if (record.majority != 0 || record.keeps_locks) more.put(record.majority);
-  if (record.keeps_locks) more.put(record.seals_kept ? kSealsKept : std::uint8_t{1});
-  if (record.keeps_locks && record.written_ns != 0) {
-    more.put(record.written_ns).put(record.shift_ns).put(record.spread_ns);
-    if (record.tokens_end != 0) more.put(record.tokens_end);
-    if (record.tokens_end != 0 && !record.roster.empty()) more.text(record.roster);
-  }
+  more.put(record.majority).put(record.seals_kept ? kSealsKept : kPlainKept);
+  more.put(record.written_ns).put(record.shift_ns).put(record.spread_ns).put(record.tokens_end);
+  if (!record.roster.empty()) more.text(record.roster);
   Writer ipv6;
   for (const auto field : kIpv6Fields) {
     for (const std::uint8_t byte : record.*field) ipv6.put(byte);
@@ -76,9 +64,7 @@ bool shorten_name(NodeRecord& record) {
     record.keys.resize(reader.get<std::uint8_t>());
     for (std::uint32_t& key : record.keys) key = reader.get<std::uint32_t>();
     if (reader.left() != 0) record.majority = reader.get<std::uint16_t>();
-    const std::uint8_t keeps = reader.left() != 0 ? reader.get<std::uint8_t>() : 0;
-    record.keeps_locks = keeps != 0;
-    record.seals_kept = keeps >= kSealsKept;
+    if (reader.left() != 0) record.seals_kept = reader.get<std::uint8_t>() >= kSealsKept;
     for (Nanoseconds* const field : {&record.written_ns, &record.shift_ns, &record.spread_ns}) {
       if (reader.left() != 0) *field = reader.get<Nanoseconds>();
     }
@@ -100,7 +86,7 @@ bool NodeRecord::shares_keys_with(const NodeRecord& other) const {
          std::ranges::count(other.keys, keys.front()) != 0;
 }
 
-// Earlier versions know one end, for serving and for standing: they are told the later.
+// The stored end is that of the standing, which is the later one.
 std::string encode(const NodeRecord& record) {
   Writer writer;
   writer.put(kRecordMagic).put(record.id).text(long_name(record));

@@ -45,21 +45,23 @@ struct NodeRecord {
   Ipv6Address gossip_ipv6{};  // if `gossip_ipv4` is 0
   // How long after its lease's end the node may take slots over, and so must be asked for promises.
   Nanoseconds standing_ns = 0;
-  std::uint64_t start = 0;  // random per incarnation; 0: its release does not number datagrams
+  std::uint64_t start = 0;            // random per incarnation
   std::vector<std::uint32_t> keys{};  // fingerprints of its cluster keys; it signs with the first
-  // Without the coordinator it serves only among this many nodes or more (vouching.hpp). 0: its
-  // release knows nothing of that. kLastOfTwo: see there.
+  // Without the coordinator it serves only among this many nodes or more (vouching.hpp).
+  // kLastOfTwo: see there. 0 in the records of etcd's formats before 5.
   std::uint16_t majority = 0;
-  bool keeps_locks = false;  // its release loads the kept locks of a slot before it grants there
   // For clocks that are set; see steady_time.hpp.
-  Nanoseconds written_ns = 0;  // `earliest`; 0: its release does not say
+  Nanoseconds written_ns = 0;  // `earliest`; 0 before format 10
   Nanoseconds shift_ns = 0;    // the times here, less the writer's steady time
   Nanoseconds spread_ns = 0;   // the times here may be late by this much
-  // Above all its tokens until its lease ends. 0: its release has no lanes of tokens.
+  // Above all its tokens until its lease ends. Every supported release writes at least 1.
   std::uint64_t tokens_end = 0;
   std::string roster{};     // see recorded_roster.hpp. Its times are not shifted
-  bool seals_kept = false;  // with keeps_locks: it wants their records encrypted
+  bool seals_kept = false;  // it wants the records of kept locks encrypted
 
+  // Whether a release before 0.2.0 has written the record. It is read all the same, because its
+  // leases must be waited out.
+  [[nodiscard]] bool is_too_old() const { return id != 0 && tokens_end == 0; }
   // Rises with every renewal of one incarnation, and is the same at every node.
   [[nodiscard]] Nanoseconds renewal() const { return saturating_add(lease_end_tai_ns, -shift_ns); }
   [[nodiscard]] Nanoseconds earliest_lease_end() const {

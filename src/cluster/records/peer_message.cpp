@@ -67,20 +67,6 @@ bool is_between_nodes(std::span<const std::uint8_t> datagram) {
          datagram.size() == wire::datagram_bytes(header.op_count);
 }
 
-std::array<std::uint8_t, kPeerMessageBytes> encode(const PeerMessage& message,
-                                                   const ClockReading& now,
-                                                   const SecretKey& cluster_key) {
-  auto out = wire::load<std::array<std::uint8_t, kPeerMessageBytes>>(write(message, now).data());
-  sign_datagram(cluster_key, out);
-  return out;
-}
-
-std::optional<PeerMessage> decode_peer_message(std::span<const std::uint8_t> datagram, NodeId self,
-                                               const SecretKey& cluster_key) {
-  if (!is_between_nodes(datagram) || !verify_datagram(cluster_key, datagram)) return std::nullopt;
-  return read_peer_message(datagram, self);
-}
-
 std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datagram, NodeId self) {
   if (datagram.size() != kPeerMessageBytes) return std::nullopt;
   const auto record = wire::load<PeerRecord>(wire::record(datagram.data(), 0));

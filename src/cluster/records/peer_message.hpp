@@ -75,13 +75,4 @@ inline constexpr std::size_t kPeerMessageBytes = wire::datagram_bytes(1);
 [[nodiscard]] std::optional<PeerMessage> read_peer_message(std::span<const std::uint8_t> datagram,
                                                            NodeId self);
 
-// Signed and not numbered, as the first release sends it.
-[[nodiscard]] std::array<std::uint8_t, kPeerMessageBytes> encode(const PeerMessage& message,
-                                                                 const ClockReading& now,
-                                                                 const SecretKey& cluster_key);
-// Nothing if it is malformed, signed by another key, or for another node.
-[[nodiscard]] std::optional<PeerMessage> decode_peer_message(std::span<const std::uint8_t> datagram,
-                                                             NodeId self,
-                                                             const SecretKey& cluster_key);
-
 }  // namespace driftlock::cluster

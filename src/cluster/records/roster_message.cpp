@@ -76,10 +76,10 @@ bool take_entry(std::span<const std::uint8_t>& body, RosterUpdate& update) {
   return true;
 }
 
-// An earlier release sends none, or pads with zeros: both mean all namespaces.
+// A count of 0 means all namespaces.
 bool take_namespaces(std::span<const std::uint8_t>& body, RosterEntry& entry) {
   std::uint16_t count = 0;
-  if (!entry.lease.any_lock || !take_record(body, count)) return true;
+  if (entry.lease.any_lock && !take_record(body, count)) return false;
   for (; count != 0; --count) {
     if (!take_record(body, entry.namespaces.emplace_back())) return false;
   }
@@ -157,8 +157,8 @@ std::optional<RosterUpdate> read_roster_update(std::span<const std::uint8_t> dat
   for (auto& [place, entry] : update.entries) {
     if (!take_namespaces(body, entry)) return std::nullopt;
   }
-  // An earlier release sends neither, or pads with zeros.
-  if (take_record(body, update.map_version)) take_record(body, update.awaited_from);
+  if (!take_record(body, update.map_version) || !take_record(body, update.awaited_from))
+    return std::nullopt;
   return update;
 }
 

@@ -61,7 +61,7 @@ struct SlotMap {
   // With has_kept: their records may be encrypted. Once set, it stays set.
   bool is_sealed = false;
   // Where the tokens begin for an owner that gains a slot; 0: in the range of the slot's epoch. It
-  // is stored beside the map (StoreKeys::map_written()), so an earlier release drops it.
+  // is stored beside the map (StoreKeys::map_written()).
   std::uint64_t first_token = 0;
 
   [[nodiscard]] std::uint32_t count_of(NodeId node) const;

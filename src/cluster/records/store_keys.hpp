@@ -16,7 +16,7 @@ struct StoreKeys {
   [[nodiscard]] std::string map_written() const { return prefix + "map_written"; }
   [[nodiscard]] std::string nodes() const { return prefix + "nodes/"; }  // all records
   [[nodiscard]] std::string node(NodeId id) const { return nodes() + std::to_string(id); }
-  // A separate key, because earlier versions read the record.
+  // A separate key, because release 0.2.0 refuses a longer record.
   [[nodiscard]] std::string identity(NodeId id) const {
     return prefix + "identities/" + std::to_string(id);
   }

@@ -75,19 +75,6 @@ std::vector<std::uint8_t> write(const TableMessage& message, const ClockReading&
   return out;
 }
 
-std::vector<std::uint8_t> encode(const TableMessage& message, const ClockReading& now,
-                                 const SecretKey& cluster_key) {
-  std::vector<std::uint8_t> out = write(message, now);
-  sign_datagram(cluster_key, out);
-  return out;
-}
-
-std::optional<TableMessage> decode_table_message(std::span<const std::uint8_t> datagram,
-                                                 NodeId self, const SecretKey& cluster_key) {
-  if (!is_between_nodes(datagram) || !verify_datagram(cluster_key, datagram)) return std::nullopt;
-  return read_table_message(datagram, self);
-}
-
 std::optional<TableMessage> read_table_message(std::span<const std::uint8_t> datagram,
                                                NodeId self) {
   const auto header = wire::load<wire::Header>(datagram.data());

@@ -49,11 +49,4 @@ inline constexpr std::size_t kHoldersPerDatagram = wire::kOpsSentMax - 1;
 [[nodiscard]] std::optional<TableMessage> read_table_message(std::span<const std::uint8_t> datagram,
                                                              NodeId self);
 
-// Signed and not numbered, as the first release sends it.
-[[nodiscard]] std::vector<std::uint8_t> encode(const TableMessage& message, const ClockReading& now,
-                                               const SecretKey& cluster_key);
-// Nothing if it is malformed, signed by another key, or for another node.
-[[nodiscard]] std::optional<TableMessage> decode_table_message(
-    std::span<const std::uint8_t> datagram, NodeId self, const SecretKey& cluster_key);
-
 }  // namespace driftlock::cluster

@@ -73,8 +73,8 @@ std::string describe_contention(const json& status) {
 namespace {
 
 std::string describe_action(const std::string& name, const json& action) {
-  std::string line = formatted("\n%-32s ", action.value("text", name).c_str()) +
-                     text(action, "done") + " done  " + text(action, "rehearsed") + " dry run";
+  std::string line = formatted("\n{:<32} ", action.value("text", name)) + text(action, "done") +
+                     " done  " + text(action, "rehearsed") + " dry run";
   const json outcomes = member(action, "outcomes");
   for (const auto& [outcome, count] : outcomes.items()) {
     line += "  " + outcome + " " + count.dump();
@@ -82,7 +82,6 @@ std::string describe_action(const std::string& name, const json& action) {
   return line;
 }
 
-// A node of an earlier version has no forecasts.
 std::string describe_forecasts(const json& answer) {
   const json forecasts = member(answer, "forecasts");
   if (forecasts.empty()) return "";
@@ -90,7 +89,7 @@ std::string describe_forecasts(const json& answer) {
       number(forecasts, "within") + number(forecasts, "earlier") + number(forecasts, "later");
   return "\nforecasts  " + std::to_string(came_true) + " of " +
          std::to_string(came_true + number(forecasts, "refuted")) + " came true " +
-         formatted("(%.1f expected), ", forecasts.value("expected", 0.0)) +
+         formatted("({:.1f} expected), ", forecasts.value("expected", 0.0)) +
          text(forecasts, "within") + " of those within their interval; " +
          text(forecasts, "averted") + " averted by a step-down\nruns       " +
          text(answer, "runs_remembered") + " remembered, " + text(answer, "backed_off") +

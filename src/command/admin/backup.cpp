@@ -1,15 +1,13 @@
 // `driftlock backup`: asks a node for the service's backup, and writes it to a file.
 #include <fcntl.h>
-#include <sodium.h>
-#include <unistd.h>
 
 #include <filesystem>
 
-#include "hw/os/descriptor.hpp"
-#include "hw/os/errno_error.hpp"
+#include "hw/os/whole_file.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/words.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -18,32 +16,10 @@ struct BackupSettings : Settings {
   std::string file;
 };
 
-bool write_whole(int file, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t count = write(file, bytes.data(), bytes.size());
-    if (count <= 0) return false;
-    bytes.remove_prefix(static_cast<std::size_t>(count));
-  }
-  return true;
-}
-
-// An earlier backup at that path stays until the new one is on the disk.
 Status write_backup(const std::string& path, const std::string& encoded) {
-  std::string bytes(encoded.size(), '\0');
-  std::size_t size = 0;
-  if (sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(),
-                        encoded.data(), encoded.size(), nullptr, &size, nullptr,
-                        sodium_base64_VARIANT_ORIGINAL) != 0)
-    return Error{"the node's answer holds no backup"};
-  bytes.resize(size);
-  std::string draft = path + ".XXXXXX";
-  const Descriptor file(mkostemp(draft.data(), O_CLOEXEC));
-  if (file.is_open() && write_whole(file.get(), bytes) && fsync(file.get()) == 0 &&
-      rename(draft.c_str(), path.c_str()) == 0)
-    return done();
-  const Error failure = errno_error("cannot write " + path);
-  if (file.is_open()) unlink(draft.c_str());
-  return failure;
+  const std::optional<std::string> bytes = from_base64(encoded);
+  if (!bytes) return Error{"the node's answer holds no backup"};
+  return write_whole_file(path, *bytes, S_IRUSR | S_IWUSR);
 }
 
 int backup_command(const BackupSettings& settings, const Report& report) {

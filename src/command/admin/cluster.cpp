@@ -2,7 +2,6 @@
 #include <array>
 #include <charconv>
 #include <chrono>
-#include <cstdio>
 #include <cstdlib>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -35,15 +34,12 @@ std::string describe_nodes(const json& cluster) {
   for (const json& node : member(cluster, "nodes")) {
     const bool alive = text(node, "alive") == "true";
     const char* const idle = text(node, "heard") == "true" ? "waiting" : "silent";
-    std::array<char, 256> line{};
-    std::snprintf(line.data(), line.size(), "\n%4s  %5s  %-8s  %-20s  %s",
-                  text(node, "node").c_str(), text(node, "slots").c_str(),
-                  alive ? text(node, "state").c_str() : idle, text(node, "address").c_str(),
-                  text(node, "name").c_str());
-    lines += line.data();
+    lines += formatted("\n{:>4}  {:>5}  {:<8}  {:<20}  {}", text(node, "node"), text(node, "slots"),
+                       alive ? text(node, "state") : std::string(idle), text(node, "address"),
+                       text(node, "name"));
   }
   for (const json& node : member(cluster, "stopped"))
-    lines += formatted("\n%4s      0  stopped", text(node, "node").c_str());
+    lines += formatted("\n{:>4}      0  stopped", text(node, "node"));
   lines += describe_problems(cluster);
   if (cluster.contains("settled"))
     return lines + (cluster["settled"] == true ? "\nsettled" : "\nnot settled");
@@ -230,30 +226,19 @@ std::optional<json> cluster_question(const ClusterSettings& settings) {
   return question;
 }
 
-// A node of an earlier release would ignore the question's `node`, and drain itself.
-int check_drained_node(const ClusterSettings& settings, const json& question,
-                       const Report& report) {
-  const std::string action = question.value("action", "");
-  if ((action != "drain" && action != "undrain") || !question.contains("node")) return kExitOk;
-  const AdminAnswer here = ask_admin(settings, {{"command", "cluster"}});
-  if (!here.ok()) return here.fail(report);
-  if (member(here.value(), "self") == question["node"] || here.value().contains("drained"))
-    return kExitOk;
-  return report.fail(kExitRefused, "other_node",
-                     "nothing was changed: this is node " + text(here.value(), "self") +
-                         ", which is too old to pass the order on; run `driftlock cluster " +
-                         action + "` at node " + text(question, "node"));
-}
-
 // A node refuses to remove a dead peer until its slots are taken over, and for a few seconds more.
-// It also needs a moment to learn that a peer has stopped.
+// It also needs a moment to learn that a peer has stopped. And etcd removes no member until the
+// others have been connected for five seconds.
 AdminAnswer ask_when_due(const ClusterSettings& settings, const json& question,
                          const Report& report) {
   const auto began = std::chrono::steady_clock::now();
   AdminAnswer answer = ask_admin(settings, question);
   bool has_noted = false;
-  for (int tries_left = 16;
-       answer.reason() == "too_soon" || (answer.reason() == "still_there" && tries_left-- > 0);) {
+  const auto may_pass = [&answer] {
+    return answer.ok() ? answer.value().contains("etcd_keeps_member")
+                       : answer.reason() == "still_there";
+  };
+  for (int tries_left = 28; answer.reason() == "too_soon" || (may_pass() && tries_left-- > 0);) {
     if (std::chrono::steady_clock::now() - began >= std::chrono::nanoseconds(settings.wait_ns))
       break;
     if (answer.reason() == "too_soon" && !std::exchange(has_noted, true))
@@ -280,7 +265,7 @@ int clocks_by_admin(const ClusterSettings& settings, const Report& report) {
              text(clock, "verdict") + "  offset " + format_duration(number(clock, "offset_ns")) +
              "  half width " + format_duration(number(clock, "half_width_ns"));
     if (clock.contains("weight"))
-      lines += formatted("  weight %.0f%%", 100 * clock.value("weight", 0.0));
+      lines += formatted("  weight {:.0f}%", 100 * clock.value("weight", 0.0));
     if (clock.contains("round_trip_ns")) {
       lines += "  round trip " + format_duration(number(clock, "round_trip_ns"));
     }
@@ -307,8 +292,6 @@ int cluster_command(const ClusterSettings& settings, const Report& report) {
                        "undrain [NODE] | move FIRST[-LAST] NODE | remove NODE | rotate-key | "
                        "compact]");
   }
-  if (const int code = check_drained_node(settings, *question, report); code != kExitOk)
-    return code;
   const AdminAnswer answer = ask_when_due(settings, *question, report);
   if (!answer.ok()) return answer.fail(report);
   const std::string action = settings.words.empty() ? "nodes" : settings.words[0];

@@ -131,7 +131,7 @@ class HistoryText {
     std::tm fields{};
     if (unix_ns <= 0 || localtime_r(&seconds, &fields) == nullptr) return "an unknown time";
     return date_text(static_cast<double>(seconds + fields.tm_gmtoff), format) +
-           formatted(".%03d %s", static_cast<int>(unix_ns % kSecond / kMillisecond),
+           formatted(".{:03} {}", static_cast<int>(unix_ns % kSecond / kMillisecond),
                      fields.tm_zone);
   }
 

@@ -86,7 +86,7 @@ void complete_names(Client& client, std::uint16_t namespace_id, std::vector<OwnL
   };
   if (std::ranges::none_of(locks, may_be_short)) return;
   const Result<std::vector<LockInUse>> listed = client.list("");
-  if (!listed.ok()) return;  // an earlier node
+  if (!listed.ok()) return;
   std::map<std::string, std::string> names;
   for (const LockInUse& each : listed.value()) names[key_of_name(each.name)] = each.name;
   for (OwnLock& lock : locks) {
@@ -207,8 +207,6 @@ AdminAnswer ask_holders(const HoldersFilter& settings) {
     AdminAnswer answer = ask_admin(settings, question);
     if (!answer.ok()) return answer;
     json page = answer.value();
-    // A node of an earlier release knows no pages.
-    if (!page.contains("skips")) return ask_admin(settings, holders_question(settings));
     for (json& lock : page["locks"]) {
       const bool is_new = seen.insert(text(lock, "namespace") + ":" + text(lock, "key")).second;
       if (is_new && seen.size() > settings.skip && seen.size() <= wanted)

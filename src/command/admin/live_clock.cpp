@@ -25,7 +25,7 @@ std::string utc_text(const json& clock, Nanoseconds ago_ns, bool fraction) {
   const Nanoseconds utc_ns = number(clock, "estimate_ns") - number(clock, "tai_offset_ns") - ago_ns;
   const Nanoseconds seconds = utc_ns / kSecond;
   return date_text(static_cast<double>(seconds), "%F %T") +
-         (fraction ? formatted(".%09d UTC", static_cast<int>(utc_ns % kSecond)) : " UTC");
+         (fraction ? formatted(".{:09} UTC", static_cast<int>(utc_ns % kSecond)) : " UTC");
 }
 
 std::string describe_since(const json& clock) {
@@ -97,14 +97,13 @@ std::string describe_synchronization(const json& clock) {
 }
 
 std::string describe_sources(const json& clock) {
-  constexpr const char* kRow = "\n%-11s %10s %10s %16s  %s";
+  constexpr const char* kRow = "\n{:<11} {:>10} {:>10} {:>16}  {}";
   std::string rows;
   for (const json& source : member(clock, "sources")) {
     const json ppb = member(source, "frequency_error_ppb");
-    rows += formatted(kRow, shown(source, "role").c_str(), span(source, "offset_ns").c_str(),
-                      span(source, "deviation_ns").c_str(),
-                      ppb.is_number() ? rate_text(ppb.get<double>()).c_str() : "-",
-                      shown(source, "name").c_str());
+    rows += formatted(
+        kRow, shown(source, "role"), span(source, "offset_ns"), span(source, "deviation_ns"),
+        ppb.is_number() ? rate_text(ppb.get<double>()).c_str() : "-", shown(source, "name"));
   }
   if (rows.empty()) return "";
   return "\n" + formatted(kRow, "role", "offset", "deviation", "frequency error", "source") + rows;

@@ -43,14 +43,14 @@ std::string describe_client(const json& client) {
   if (const json slow = member(client, "slow"); !slow.empty())
     line += "  slow " + shown(slow, "where") + " (" + format_duration(number(slow, "by_ns")) + ")";
   if (client.contains("cause")) {
-    line += "  score " + formatted("%.3g", client.value("score", 0.0)) + " for " +
+    line += "  score " + formatted("{:.3g}", client.value("score", 0.0)) + " for " +
             text(client, "cause");
   }
   std::vector<std::string> opinions;
   const json detectors = member(client, "detectors");
   for (const auto& [name, score] : detectors.items())
-    opinions.push_back(name +
-                       (score.is_number() ? formatted(" %.3g", score.get<double>()) : " learning"));
+    opinions.push_back(
+        name + (score.is_number() ? formatted(" {:.3g}", score.get<double>()) : " learning"));
   if (!opinions.empty()) line += "  (" + joined(opinions, ", ") + ")";
   return line + (member(client, "suspect") == true ? "  SUSPECT" : "");
 }

@@ -1,4 +1,4 @@
-command_admin_lib = static_library('driftlock_command_admin',
+command_admin_sources = files(
   'ask.cpp',
   'backup.cpp',
   'clock_evidence.cpp',
@@ -14,6 +14,4 @@ command_admin_lib = static_library('driftlock_command_admin',
   'phrases.cpp',
   'take_back.cpp',
   'tenants.cpp',
-  'top.cpp',
-  dependencies: [hw_client_dep, hw_http_dep, json_dep],
-  override_options: wiring)
+  'top.cpp')

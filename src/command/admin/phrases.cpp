@@ -10,9 +10,8 @@ namespace {
 using nlohmann::json;
 
 std::string describe_member(const json& node) {
-  const std::string line =
-      formatted("\nnode %-4s %s  ", text(node, "node").c_str(), shown(node, "name").c_str()) +
-      counted(number(node, "slots"), "slot");
+  const std::string line = formatted("\nnode {:<4} {}  ", text(node, "node"), shown(node, "name")) +
+                           counted(number(node, "slots"), "slot");
   if (node.contains("unknown")) return line + "  unknown: " + shown(node, "unknown");
   return line + (member(node, "ready") == true ? "  ready" : "  NOT READY") + "  clock " +
          text(member(node, "clock"), "state") + "  " + counted(number(node, "locks"), "lock") +
@@ -87,9 +86,6 @@ std::string name_claimant(const json& claimant) {
 
 std::string describe_problems(const json& answer) {
   std::string lines;
-  // A node of an earlier release has no list.
-  if (!answer.contains("problems") && answer.contains("not_ready_because"))
-    return "\nNOT READY " + shown(answer, "not_ready_because");
   for (const json& problem : member(answer, "problems")) {
     const bool stops_node = member(problem, "text") == member(answer, "not_ready_because");
     lines += stops_node                          ? "\nNOT READY "

@@ -60,8 +60,8 @@ std::string describe_spread(const json& answer) {
             joined(nodes, ", ");
   for (const json& node : member(answer, "not_yet_at")) {
     lines += formatted(
-        "\nnot yet at node %s (%s); it takes the change as soon as it reaches etcd or another node",
-        text(node, "node").c_str(), shown(node, "why").c_str());
+        "\nnot yet at node {} ({}); it takes the change as soon as it reaches etcd or another node",
+        text(node, "node"), shown(node, "why"));
   }
   const json limits = member(answer, answer.contains("rights") ? "rights" : "rules");
   if (nodes.size() > 1 && (limits.contains("locks_max") || limits.contains("sessions_max") ||

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <map>
 #include <vector>
 
@@ -181,21 +180,16 @@ std::vector<json> busiest_clients(const Look& before, const Look& now) {
 }
 
 std::string describe_client(const json& client) {
-  std::array<char, 160> line{};
-  std::snprintf(line.data(), line.size(), "%-20s  %8s  %8s  %8s  %10s  %5.2f  %s",
-                client_name(client).c_str(), text(client, "sessions").c_str(),
-                text(client, "holding").c_str(), text(client, "per_second").c_str(),
-                format_duration(number(client, "silent_ms") * kMillisecond).c_str(),
-                client.value("score", 0.0), text(client, "cause").c_str());
-  return line.data();
+  return formatted("{:<20}  {:>8}  {:>8}  {:>8}  {:>10}  {:5.2f}  {}", client_name(client),
+                   text(client, "sessions"), text(client, "holding"), text(client, "per_second"),
+                   format_duration(number(client, "silent_ms") * kMillisecond),
+                   client.value("score", 0.0), text(client, "cause"));
 }
 
 void describe_busiest(const std::vector<json>& clients, std::vector<std::string>& lines) {
   if (clients.empty()) return;
-  std::array<char, 160> head{};
-  std::snprintf(head.data(), head.size(), "%-20s  %8s  %8s  %8s  %10s  %5s  %s", "CLIENT",
-                "SESSIONS", "HOLDS", "A SECOND", "SILENT FOR", "SCORE", "CAUSE");
-  lines.emplace_back(head.data());
+  lines.emplace_back(formatted("{:<20}  {:>8}  {:>8}  {:>8}  {:>10}  {:>5}  {}", "CLIENT",
+                               "SESSIONS", "HOLDS", "A SECOND", "SILENT FOR", "SCORE", "CAUSE"));
   for (const json& client : clients) lines.push_back(describe_client(client));
   lines.emplace_back("");
 }
@@ -218,13 +212,10 @@ std::string describe_lock(const json& lock) {
     if (holder.contains("who")) holders += " (" + shown(holder, "who") + ")";
     if (text(holder, "kept_for") == "suspended holder") holders += " suspended";
   }
-  std::array<char, 256> line{};
-  std::snprintf(line.data(), line.size(), "%-*s  %-9s  %7s  %10s  %10s  %s",
-                static_cast<int>(kKeyWidth), name_cell(lock_label(lock)).c_str(),
-                text(lock, "mode").c_str(), text(lock, "waiters").c_str(),
-                format_duration(longest_wait_ms(lock) * kMillisecond).c_str(),
-                format_duration(held_ms(lock) * kMillisecond).c_str(), holders.c_str());
-  return line.data();
+  return formatted("{:<{}}  {:<9}  {:>7}  {:>10}  {:>10}  {}", name_cell(lock_label(lock)),
+                   kKeyWidth, text(lock, "mode"), text(lock, "waiters"),
+                   format_duration(longest_wait_ms(lock) * kMillisecond),
+                   format_duration(held_ms(lock) * kMillisecond), holders);
 }
 
 std::vector<std::string> describe(const Look& now, const json& rate,
@@ -244,11 +235,8 @@ std::vector<std::string> describe(const Look& now, const json& rate,
   for (std::string line; std::getline(health, line);) lines.push_back(line);
   lines.emplace_back("");
   describe_busiest(clients, lines);
-  std::array<char, 128> head{};
-  std::snprintf(head.data(), head.size(), "%-*s  %-9s  %7s  %10s  %10s  %s",
-                static_cast<int>(kKeyWidth), "LOCK", "MODE", "WAITING", "LONGEST", "HELD FOR",
-                "BY");
-  lines.emplace_back(head.data());
+  lines.emplace_back(formatted("{:<{}}  {:<9}  {:>7}  {:>10}  {:>10}  {}", "LOCK", kKeyWidth,
+                               "MODE", "WAITING", "LONGEST", "HELD FOR", "BY"));
   for (const json& lock : now.held["locks"]) {
     if (locks_max-- == 0) break;
     lines.push_back(describe_lock(lock));

@@ -49,23 +49,6 @@ Result<std::unique_ptr<PathWatch>> watch_paths(const AgentSettings& settings) {
   return std::make_unique<PathWatch>(options.value(), std::move(probe).value());
 }
 
-// Clients of earlier releases know only the former default path. One of the two is enough.
-Result<std::vector<std::unique_ptr<AgentSocket>>> listen_at_all(const AgentSettings& settings) {
-  std::vector<std::unique_ptr<AgentSocket>> sockets;
-  std::string trouble;
-  std::vector<std::string> paths = agent_socket_paths();
-  if (!settings.socket.empty()) paths = {settings.socket};
-  for (const std::string& path : paths) {
-    Result<std::unique_ptr<AgentSocket>> socket = AgentSocket::listen_at(path);
-    if (socket.ok())
-      sockets.push_back(std::move(socket).value());
-    else if (trouble.empty())
-      trouble = socket.error().message;
-  }
-  if (sockets.empty()) return Error{trouble};
-  return sockets;
-}
-
 void log_death(const Report& report, const Will& will, pid_t process) {
   pollfd output{STDOUT_FILENO, POLLOUT, 0};
   if (poll(&output, 1, 0) != 1 || output.revents != POLLOUT)
@@ -135,11 +118,9 @@ int agent_command(const AgentSettings& settings, const Report& report) {
                        "the agent needs pidfd_open(2), of Linux 5.3 or later");
   const Result<std::unique_ptr<PathWatch>> paths = watch_paths(settings);
   if (!paths.ok()) return report.fail(kExitUsage, "probe", paths.error().message);
-  const auto sockets = listen_at_all(settings);
-  if (!sockets.ok()) return report.fail(kExitUsage, "socket", sockets.error().message);
-  const std::string& path = sockets->front()->path();
-  std::vector<int> listeners;
-  for (const auto& socket : sockets.value()) listeners.push_back(socket->descriptor());
+  const std::string path = settings.socket.empty() ? agent_socket_path() : settings.socket;
+  const Result<std::unique_ptr<AgentSocket>> socket = AgentSocket::listen_at(path);
+  if (!socket.ok()) return report.fail(kExitUsage, "socket", socket.error().message);
   Result<std::unique_ptr<RunQueueWatch>> run_queue =
       settings.run_queue ? RunQueueWatch::attach() : Error{"--no-run-queue"};
   const bool times_waits = run_queue.ok();
@@ -147,7 +128,7 @@ int agent_command(const AgentSettings& settings, const Report& report) {
     report.note("waits for a processor are not measured: " + run_queue.error().message);
   HostReader host(times_waits ? std::move(run_queue).value() : nullptr);
   const std::size_t clients_max = make_room_for_clients();
-  WatchedClients clients(listeners, clients_max, host.processes(),
+  WatchedClients clients(socket.value()->descriptor(), clients_max, host.processes(),
                          std::bind_front(log_death, report),
                          std::bind_front(&HostReader::take_report, &host));
   report.result({{"ready", path}, {"clients_max", clients_max}, {"run_queue", times_waits}},

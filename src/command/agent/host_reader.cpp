@@ -10,7 +10,7 @@ namespace driftlock::cli {
 namespace {
 
 // A script that only waits for one stopped program, through any number of shells, is stopped too.
-bool is_stopped(const std::vector<ProcessStatus>& tree) {
+bool has_stopped(const std::vector<ProcessStatus>& tree) {
   for (std::size_t i = 0; !tree[i].is_stopped; ++i) {
     const bool only_waits =
         tree[i].threads == 1 && std::ranges::count(tree, tree[i].pid, &ProcessStatus::parent) == 1;
@@ -62,7 +62,7 @@ HostReader::Reading HostReader::read_kernel(pid_t process) {
   if (groups.tasks.share() > usage[Resource::kThreads].share())
     usage[Resource::kThreads] = groups.tasks;
   HostSigns& host = reading.host;
-  host.state = std::max(host.state, is_stopped(tree) ? HostSigns::kStopped : HostSigns::kRuns);
+  host.state = std::max(host.state, has_stopped(tree) ? HostSigns::kStopped : HostSigns::kRuns);
   if (run_queue_) {
     host.run_queue_ms = static_cast<std::uint16_t>(
         std::min<Nanoseconds>(run_queue_->take_longest_wait(process) / kMillisecond, 0xFFFF));

@@ -1,4 +1,4 @@
-command_agent_lib = static_library('driftlock_command_agent',
+command_agent_sources = files(
   'agent.cpp',
   'agent_socket.cpp',
   'container_init.cpp',
@@ -13,5 +13,4 @@ command_agent_lib = static_library('driftlock_command_agent',
   'process_table.cpp',
   'report_command.cpp',
   'usage_reader.cpp',
-  'watched_clients.cpp',
-  dependencies: [agent_dep, bpf_dep, hw_client_dep, json_dep])
+  'watched_clients.cpp')

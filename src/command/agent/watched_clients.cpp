@@ -28,15 +28,15 @@ Witness::Send WatchedClients::WatchedClient::sender() const {
   return std::bind_front(&NoticePath::send, &path);
 }
 
-WatchedClients::WatchedClients(std::vector<int> listeners, std::size_t clients_max,
-                               ProcessTable& processes, OnDeath on_death, OnReport on_report)
-    : listeners_(std::move(listeners)),
+WatchedClients::WatchedClients(int listener, std::size_t clients_max, ProcessTable& processes,
+                               OnDeath on_death, OnReport on_report)
+    : listener_(listener),
       clients_max_(clients_max),
       processes_(processes),
       on_death_(std::move(on_death)),
       on_report_(std::move(on_report)),
       poll_(epoll_create1(EPOLL_CLOEXEC)) {
-  for (const int listener : listeners_) watch(listener, 0);
+  watch(listener_, 0);
 }
 
 void WatchedClients::watch(int descriptor, Number number) {
@@ -71,12 +71,8 @@ Nanoseconds WatchedClients::turn() {
 }
 
 void WatchedClients::accept_clients() {
-  for (const int listener : listeners_) accept_at(listener);
-}
-
-void WatchedClients::accept_at(int listener) {
   for (;;) {
-    Descriptor connection(accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    Descriptor connection(accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!connection.is_open()) return;
     // The notice that has gone unanswered for longest gives way.
     if (clients_.size() >= clients_max_ && !dead_.empty())

@@ -23,8 +23,8 @@ class WatchedClients {
  public:
   using OnDeath = std::function<void(const Will&, pid_t)>;
   using OnReport = std::function<ProgramReport::Answer(pid_t watched, const ProgramReport&)>;
-  WatchedClients(std::vector<int> listeners, std::size_t clients_max, ProcessTable& processes,
-                 OnDeath on_death, OnReport on_report);
+  WatchedClients(int listener, std::size_t clients_max, ProcessTable& processes, OnDeath on_death,
+                 OnReport on_report);
 
   // Readable if turn() has work.
   [[nodiscard]] int descriptor() const { return poll_.get(); }
@@ -57,7 +57,6 @@ class WatchedClients {
 
   void watch(int descriptor, Number number);
   void accept_clients();
-  void accept_at(int listener);
   void read_connection(Number number);
   void take_report(const Descriptor& connection, const ProgramReport& report);
   void adopt(Number number, Registration registration);
@@ -66,7 +65,7 @@ class WatchedClients {
   [[nodiscard]] bool may_work_on(Number number);
   void remove(Number number);
 
-  const std::vector<int> listeners_;
+  const int listener_;
   const std::size_t clients_max_;
   ProcessTable& processes_;
   const OnDeath on_death_;

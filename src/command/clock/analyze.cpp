@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 
 #include "src/command/clock/output.hpp"
-#include "src/command/clock/plot.hpp"
 #include "src/command/clock/replay/stability.hpp"
+#include "src/command/clock/report/document.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
@@ -20,7 +20,7 @@ void print(const std::vector<Deviations>& deviations, const NoiseFit& fit) {
   for (const Deviations& at : deviations) {
     std::printf("%10zu %12.6g", at.averaging, at.tau_s);
     for (const double value : {at.adev, at.oadev, at.mdev, at.tdev_s, at.mtie_s, at.hdev}) {
-      std::printf(" %13s", std::isnan(value) ? "-" : formatted("%.6e", value).c_str());
+      std::printf(" %13s", std::isnan(value) ? "-" : formatted("{:.6e}", value).c_str());
     }
     std::printf("\n");
   }
@@ -58,7 +58,7 @@ Result<std::vector<Deviations>> deviations_for(const ClockRecord& record,
   std::vector<Deviations> wanted;
   for (const std::size_t m : averaging) {
     if (m == 0 || m > longest_of(record.stretches_ns).size() / 3) {
-      return Error{formatted("averaging over %zu needs %zu values", m, 3 * m)};
+      return Error{formatted("averaging over {} needs {} values", m, 3 * m)};
     }
     wanted.push_back(deviations_at(record.stretches_ns, 1e-9, record.interval_s, m));
   }
@@ -69,8 +69,8 @@ Result<std::vector<Deviations>> deviations_for(const ClockRecord& record,
 Status analyze(const ClockRecord& record, const AnalyzeOptions& options, nlohmann::json& results) {
   const auto octaves = analyze_stability(record.stretches_ns, 1e-9, record.interval_s);
   if (octaves.empty()) {
-    return Error{formatted("%s: no three values are evenly spaced at %g s: give another --tau",
-                           joined({record.file, record.name}, ": ").c_str(), record.interval_s)};
+    return Error{formatted("{}: no three values are evenly spaced at {:g} s: give another --tau",
+                           joined({record.file, record.name}, ": "), record.interval_s)};
   }
   const auto wanted =
       options.averaging.empty() ? octaves : deviations_for(record, options.averaging);
@@ -80,7 +80,7 @@ Status analyze(const ClockRecord& record, const AnalyzeOptions& options, nlohman
                      : print(wanted.value(), fit);
   if (options.svg.empty()) return done();
   std::ofstream file(options.svg);
-  file << stability_svg(octaves, fit, "Stability of " + record.file);
+  file << write_svg(chart_of_noise(octaves, fit, "Stability of " + record.file));
   file.close();
   return file ? done() : Error{"cannot write " + options.svg};
 }

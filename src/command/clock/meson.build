@@ -42,7 +42,6 @@ clock_workbench_dep = declare_dependency(link_with: [clock_workbench_lib, comman
 clock_commands_lib = static_library('driftlock_clock_commands',
   'analyze.cpp',
   'commands.cpp',
-  'plot.cpp',
   'record.cpp',
   'replay_command.cpp',
   'report_command.cpp',

@@ -33,14 +33,14 @@ Status check_pace(const ClockRecord& record, const ReplayOptions& options) {
   // A few such steps are a clock that was set.
   if (const std::size_t fast = beyond(0.0, kFastest * 1e9); fast > 1 + steps.size() / 50) {
     return Error{
-        formatted("%s: %zu of %zu values are off by more than %g s/s: is it in another unit "
+        formatted("{}: {} of {} values are off by more than {:g} s/s: is it in another unit "
                   "(--unit, --input, --scale)?",
-                  record.file.c_str(), fast, steps.size() + 1, kFastest)};
+                  record.file, fast, steps.size() + 1, kFastest)};
   }
   if (const std::size_t wild = beyond(median(steps), options.worst_case_drift_ppb)) {
     tell(kReplayCommand,
-         formatted("%zu of %zu steps are further from the usual rate than "
-                   "--max-drift (%g ppb): these are readings with noise of their own, not an "
+         formatted("{} of {} steps are further from the usual rate than "
+                   "--max-drift ({:g} ppb): these are readings with noise of their own, not an "
                    "oscillator, and the hard bound promises nothing there",
                    wild, steps.size(), options.worst_case_drift_ppb));
   }
@@ -52,7 +52,7 @@ void drop_empty_horizons(ReplayResult& result) {
   std::vector<std::string> dropped;
   for (auto i = std::ssize(result.horizons); i-- > 0;) {
     if (result.horizons[i].forecasts != 0) continue;
-    dropped.insert(dropped.begin(), formatted("%g s", result.horizons[i].horizon_s));
+    dropped.insert(dropped.begin(), formatted("{:g} s", result.horizons[i].horizon_s));
     result.horizons.erase(result.horizons.begin() + i);
     for (BaselineResult& line : result.baselines) line.rms_ns.erase(line.rms_ns.begin() + i);
   }
@@ -135,7 +135,7 @@ void print(const ReplayResult& result) {
         static_cast<unsigned long long>(at.forecasts), at.rms_ns, at.statistical_half_width_ns,
         100.0 * at.statistical_coverage, 100.0 * at.cold_coverage,
         std::isnan(at.hard_half_width_ns) ? "none"
-                                          : formatted("%.6g", at.hard_half_width_ns).c_str(),
+                                          : formatted("{:.6g}", at.hard_half_width_ns).c_str(),
         static_cast<unsigned long long>(at.hard_violations), 100.0 * at.stated_coverage);
   }
   std::printf(
@@ -237,10 +237,10 @@ int replay_command(const ReplayCommandOptions& options, bool json) {
     drop_empty_horizons(result);
     for (const HorizonResult& at : result.horizons) {
       if (!std::isnan(at.hard_half_width_ns)) continue;
-      tell(
-          kReplayCommand,
-          formatted("no hard bound at %g s: too few values in a row agree, so a node would be LOST",
-                    at.horizon_s));
+      tell(kReplayCommand,
+           formatted(
+               "no hard bound at {:g} s: too few values in a row agree, so a node would be LOST",
+               at.horizon_s));
     }
     if (!json) print_heading(*records, record);
     json ? results.push_back(to_json(record, result)) : print(result);

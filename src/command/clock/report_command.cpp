@@ -1,16 +1,13 @@
 #include "src/command/clock/report_command.hpp"
 
-#include <sodium/utils.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <cstring>
 #include <map>
 
+#include "hw/os/whole_file.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/clock/output.hpp"
 #include "src/command/clock/report/document.hpp"
 #include "src/command/words.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -23,16 +20,9 @@ constexpr std::size_t kForecastValuesMax =
 Result<std::string> fetch_clock_recording(const Settings& settings) {
   const AdminAnswer answer = ask_admin(settings, {{"command", "clock_recording"}});
   if (!answer.ok()) return answer.error();
-  const std::string encoded = text(answer.value(), "recording");
-  std::string bytes(encoded.size(), '\0');
-  std::size_t size = 0;
-  if (sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(),
-                        encoded.data(), encoded.size(), nullptr, &size, nullptr,
-                        sodium_base64_VARIANT_ORIGINAL) != 0) {
-    return Error{"the node's answer holds no recording"};
-  }
-  bytes.resize(size);
-  return bytes;
+  std::optional<std::string> bytes = from_base64(text(answer.value(), "recording"));
+  if (!bytes) return Error{"the node's answer holds no recording"};
+  return *std::move(bytes);
 }
 
 Result<ClockRecords> read_files(const ReportOptions& options) {
@@ -91,30 +81,19 @@ std::vector<Assessment> assess_all(ClockRecords& records, double lease_ns) {
   return clocks;
 }
 
-// An earlier report stays whole if this one cannot be written.
-Status replace_file(const std::string& path, const std::string& bytes) {
-  const std::string draft = path + "." + std::to_string(getpid());
-  std::FILE* file = std::fopen(draft.c_str(), "wxe");
-  if (file == nullptr) return Error{"cannot write " + path + ": " + std::strerror(errno)};
-  const bool written = std::fwrite(bytes.data(), 1, bytes.size(), file) == bytes.size();
-  if (std::fclose(file) == 0 && written && std::rename(draft.c_str(), path.c_str()) == 0)
-    return done();
-  const Error error{"cannot write " + path + ": " + std::strerror(errno)};
-  std::remove(draft.c_str());
-  return error;
-}
-
 // The endings keep a slip such as `--out *.log` from replacing a log.
 Result<std::vector<std::string>> write_files(const Document& document,
                                              const ReportOptions& options) {
   const bool has_ending = options.out.ends_with(".html") || options.out.ends_with(".png");
   const std::string stem = has_ending ? options.out.substr(0, options.out.rfind('.')) : options.out;
   std::vector<std::string> paths{stem + ".html"};
-  if (Status page = replace_file(paths[0], write_html(document)); !page.ok()) return page.error();
+  if (Status page = write_whole_file(paths[0], write_html(document), 0666); !page.ok())
+    return page.error();
   if (options.no_png) return paths;
   const Result<std::string> png = write_png(document, options.font);
   const Status picture =
-      png.ok() ? replace_file(paths.emplace_back(stem + ".png"), png.value()) : png.error();
+      png.ok() ? write_whole_file(paths.emplace_back(stem + ".png"), png.value(), 0666)
+               : png.error();
   if (!picture.ok()) return Error{paths[0] + " is written, but " + picture.error().message};
   return paths;
 }

@@ -70,10 +70,7 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
       return {kEtcdCheck, Level::kWarning, endpoint + " does not let the node compact",
               etcd.warning()};
   }
-  return {kEtcdCheck, Level::kGood,
-          endpoint + " is healthy, and lets the node write by " +
-              (etcd.speaks_grpc() ? "gRPC" : "its JSON gateway"),
-          ""};
+  return {kEtcdCheck, Level::kGood, endpoint + " is healthy, and lets the node write by gRPC", ""};
 }
 
 // The configuration may name members that have been replaced since.

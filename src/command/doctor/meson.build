@@ -1,6 +1,6 @@
 # `driftlock doctor` and `driftlock setup`: one file per check.
 dpdk_drivers = with_dpdk ? cpp.get_define('RTE_EAL_PMD_PATH', dependencies: dpdk_dep) : '""'
-doctor_lib = static_library('driftlock_doctor',
+command_doctor_sources = files(
   'check_bpf.cpp',
   'check_client.cpp',
   'check_clock.cpp',
@@ -24,10 +24,4 @@ doctor_lib = static_library('driftlock_doctor',
   'commands.cpp',
   'examine.cpp',
   'machine.cpp',
-  'selftest.cpp',
-  link_with: command_run_lib,
-  cpp_args: '-DDRIFTLOCK_DPDK_DRIVERS=' + dpdk_drivers,
-  override_options: wiring,
-  dependencies: [node_options_dep, hw_dep, hw_client_dep, bpf_dep, etcd_dep, json_dep])
-doctor_dep = declare_dependency(link_with: doctor_lib,
-  dependencies: [node_options_dep, hw_dep, hw_client_dep])
+  'selftest.cpp')

@@ -9,6 +9,7 @@
 #include "hw/clock/ptp/ptp4l_source.hpp"
 #include "hw/clock/reference_bound.hpp"
 #include "hw/os/tick_counter.hpp"
+#include "src/base/formatted.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
 #include "src/node/config/phc_device.hpp"
@@ -59,39 +60,34 @@ PhcRun summarize(const std::vector<ClockSample>& samples, double ns_per_tick) {
   return run;
 }
 
-std::string rounded(const char* format, double value) {
-  std::array<char, 48> text{};
-  std::snprintf(text.data(), text.size(), format, value);
-  return text.data();
-}
-
 Findings judge(const Site& site, const std::string& name, const PhcRun& run) {
   constexpr const char* kName = "phc_selftest";
   Findings findings;
   if (std::fabs(run.rate_ppm) * 1000.0 > static_cast<double>(site.options.clock.tolerance_ppb)) {
     findings.push_back(
         {kName, Level::kError,
-         name + " runs " + rounded("%+.0f", run.rate_ppm) + " ppm off the processor's counter",
+         name + " runs " + formatted("{:+.0f}", run.rate_ppm) + " ppm off the processor's counter",
          "more than clock.tolerance_ppb allows: bounds would not hold true time"});
   }
   if (run.jump_ns > kJumpNs) {
     findings.push_back(
         {kName, Level::kWarning,
-         name + " jumped by " + rounded("%.3f", run.jump_ns / 1e6) + " ms between two reads",
+         name + " jumped by " + formatted("{:.3f}", run.jump_ns / 1e6) + " ms between two reads",
          "something steps it, or the device does when it is steered: the node is "
          "SUSPECT after each"});
   }
   if (run.width_ns > kSlowReadNs) {
     findings.push_back(
         {kName, Level::kWarning,
-         "a read of " + name + " takes " + rounded("%.1f", run.width_ns / 1e3) + " us",
+         "a read of " + name + " takes " + formatted("{:.1f}", run.width_ns / 1e3) + " us",
          "no bound is narrower than half of that"});
   }
   findings.push_back({kName, findings.empty() ? Level::kGood : Level::kNote,
                       std::to_string(kReads) + " reads of " + name + ": " +
-                          rounded("%.2f", run.width_ns / 1e3) + " us each, " +
-                          rounded("%.2f", run.widest_ns / 1e3) + " us at most; " +
-                          rounded("%+.2f", run.rate_ppm) + " ppm against the processor's counter",
+                          formatted("{:.2f}", run.width_ns / 1e3) + " us each, " +
+                          formatted("{:.2f}", run.widest_ns / 1e3) + " us at most; " +
+                          formatted("{:+.2f}", run.rate_ppm) +
+                          " ppm against the processor's counter",
                       ""});
   return findings;
 }
@@ -153,8 +149,8 @@ Findings try_ptp4l(const Site& site) {
   }
   return {{kName, Level::kGood,
            "ptp4l: port " + std::string(to_string(state.value().port_state)) + ", offset " +
-               rounded("%.0f", state.value().offset_ns) + " ns, path delay " +
-               rounded("%.0f", state.value().path_delay_ns) + " ns; error at most " +
+               formatted("{:.0f}", state.value().offset_ns) + " ns, path delay " +
+               formatted("{:.0f}", state.value().path_delay_ns) + " ns; error at most " +
                std::to_string(error.value()) + " ns",
            ""}};
 }

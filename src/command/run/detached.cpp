@@ -19,11 +19,13 @@
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
+#include "hw/os/whole_file.hpp"
 #include "src/base/printable.hpp"
 #include "src/base/text_hash.hpp"
 #include "src/command/report.hpp"
 #include "src/command/shell_word.hpp"
 #include "src/command/words.hpp"
+#include "src/wire/byte_text.hpp"
 #include "src/wire/long_name.hpp"
 
 namespace driftlock::cli {
@@ -83,12 +85,7 @@ Result<std::string> place_to_write() {
 // If a lock of another service has the first name, the second one is used.
 std::array<std::string, 2> file_names(std::uint16_t namespace_id, const std::string& key,
                                       const std::string& server) {
-  std::string name = std::to_string(namespace_id) + "-";
-  for (const char each : key_of_name(key)) {
-    const auto byte = static_cast<unsigned char>(each);
-    name.push_back("0123456789abcdef"[byte >> 4]);
-    name.push_back("0123456789abcdef"[byte & 15]);
-  }
+  const std::string name = std::to_string(namespace_id) + "-" + to_hex(key_of_name(key));
   return {name + ".json", name + "@" + std::to_string(TextHash().add(server).value()) + ".json"};
 }
 
@@ -121,13 +118,7 @@ std::string lasting_place() {
 }
 
 Status write_state(const std::string& path, const std::string& text) {
-  const std::string fresh = path + ".new";
-  const Descriptor file(
-      open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  const bool written =
-      write(file.get(), text.data(), text.size()) == static_cast<ssize_t>(text.size());
-  if (!written || rename(fresh.c_str(), path.c_str()) != 0) return errno_error(path);
-  return done();
+  return write_whole_file(path, text, S_IRUSR | S_IWUSR);
 }
 
 Result<DetachedLock> read_state(const std::string& path, std::uint16_t namespace_id,
@@ -342,7 +333,7 @@ std::string unlock_line(std::uint16_t namespace_id, const std::string& key) {
   std::string escaped = "$'";
   for (const unsigned char byte : key)
     escaped += std::isalnum(byte) != 0 ? std::string(1, static_cast<char>(byte))
-                                       : formatted("\\x%02x", byte);
+                                       : formatted("\\x{:02x}", byte);
   const std::string word = printable(key) == key ? shell_word(key) : escaped + "'";
   return "`driftlock " + (namespace_id == 0 ? "" : "-n " + std::to_string(namespace_id) + " ") +
          "unlock " + (key.starts_with('-') ? "-- " : "") + word + "`";

@@ -418,14 +418,7 @@ int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& 
     return report.fail(kExitUsage, "state_file", alone.error().message);
   }
   if (settings.as_lease) return leave_lease(client, *taken.lock, settings, report);
-  if (settings.detach) {
-    if (const std::optional<int> code = leave_kept(client, *taken.lock, settings, report))
-      return *code;
-    client.close_all();
-    HoldSettings for_older_node = settings;
-    for_older_node.as_lease = true;
-    return take_and_hold(for_older_node, signals, report);
-  }
+  if (settings.detach) return leave_kept(client, *taken.lock, settings, report);
   const Lock& lock = *taken.lock;
   const nlohmann::json object{{"locked", settings.key},      {"namespace", settings.namespace_id},
                               {"token", lock.token()},       {"lease_end_ns", lock.lease_end_ns()},
@@ -470,8 +463,7 @@ void add_lock_command(CommandSyntax& parent) {
             "leave it held until `driftlock unlock` or the end of --term, which must be given, and "
             "may be up to 30d");
   line.flag("--as-lease", own.as_lease,
-            "with --detach: leave a lease that nobody renews, as at a node that is too old for "
-            "kept locks");
+            "with --detach: leave a lease that nobody renews, instead of a kept lock");
 }
 
 }  // namespace driftlock::cli

@@ -189,8 +189,7 @@ Status check_only_hold_here(Client& client, const HoldSettings& settings) {
                "DRIFTLOCK_DETACHED"};
 }
 
-std::optional<int> leave_kept(Client& client, Lock& lock, const HoldSettings& settings,
-                              const Report& report) {
+int leave_kept(Client& client, Lock& lock, const HoldSettings& settings, const Report& report) {
   const std::string key = printable(settings.key);
   const Nanoseconds began_ns = client.local_ns();
   Nanoseconds term_ns = settings.term_ns;
@@ -205,9 +204,6 @@ std::optional<int> leave_kept(Client& client, Lock& lock, const HoldSettings& se
     delay_ns = longest_ns - term_ns;
     kept = keep_lock(client, lock, longest_ns);
   }
-  const bool is_too_old = has_status(kept, wire::Status::kBadVersion) ||
-                          (has_status(kept, wire::Status::kNotStored) &&
-                           store_reply(kept).obstacle == wire::Obstacle::kOlderNode);
   const DetachedLock detached{settings.server,
                               settings.namespace_id,
                               settings.key,
@@ -215,7 +211,6 @@ std::optional<int> leave_kept(Client& client, Lock& lock, const HoldSettings& se
                               is_stored(kept) ? handle_of(client, lock, kept.value()).text() : "",
                               {}};
   static_cast<void>(client.unlock(lock));
-  if (is_too_old) return std::nullopt;
   if (!is_stored(kept))
     return fail(report, not_stored(key + " is not locked, because it cannot be kept", kept));
   const std::string until = format_until(term_ns - (client.local_ns() - began_ns));

@@ -10,8 +10,8 @@ namespace driftlock::cli {
 // Call it after the grant. An Error if another hold of the lock was detached here and goes on: its
 // handle would be lost.
 [[nodiscard]] Status check_only_hold_here(Client& client, const HoldSettings& settings);
-// Keeps the lock for --term. Returns the exit code, or nothing if a node is too old for that.
-[[nodiscard]] std::optional<int> leave_kept(Client& client, Lock& lock,
-                                            const HoldSettings& settings, const Report& report);
+// Keeps the lock for --term. Returns the exit code.
+[[nodiscard]] int leave_kept(Client& client, Lock& lock, const HoldSettings& settings,
+                             const Report& report);
 
 }  // namespace driftlock::cli

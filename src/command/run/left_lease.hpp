@@ -1,4 +1,4 @@
-// A detached lock at a node that is too old for kept locks: a session that nobody renews. Its lock
+// The lock of `lock --detach --as-lease`: a session that nobody renews. Its lock
 // ends with the lease, or when `driftlock unlock` resumes the session.
 #pragma once
 

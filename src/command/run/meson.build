@@ -1,5 +1,5 @@
 # Not `wiring`: these run before and after every job.
-command_run_lib = static_library('driftlock_command_run',
+command_run_sources = files(
   'detached.cpp',
   'enclosing.cpp',
   'extension.cpp',
@@ -14,5 +14,4 @@ command_run_lib = static_library('driftlock_command_run',
   'run.cpp',
   'supervisor.cpp',
   'value.cpp',
-  'watchdog.cpp',
-  dependencies: [bpf_dep, hw_client_dep, job_dep, json_dep, tomlplusplus_dep])
+  'watchdog.cpp')

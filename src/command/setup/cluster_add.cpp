@@ -137,8 +137,7 @@ std::string describe_rest(const json& options, const Inherited& inherited) {
   for (const char* name : {"cluster.etcd_password_file", "cluster.etcd_ca_file",
                            "cluster.etcd_cert_file", "cluster.etcd_key_file"}) {
     if (!options.value(name, "").empty())
-      lines += formatted("\nThe machine also needs the file %s (%s).", shown(options, name).c_str(),
-                         name);
+      lines += formatted("\nThe machine also needs the file {} ({}).", shown(options, name), name);
   }
   if (inherited.left_out.empty()) return lines;
   return lines + "\nThese options of node " + text(options, "cluster.node_id") +
@@ -169,9 +168,9 @@ int cluster_add_command(const AddSettings& settings, const Report& report) {
       access(wish.directory.c_str(), F_OK) == 0) {
     return report.fail(
         kExitUsage, "directory",
-        formatted("%s exists. Start node %zu first, or add a further node with --id %zu. If those "
+        formatted("{} exists. Start node {} first, or add a further node with --id {}. If those "
                   "files are not in use, delete them",
-                  wish.directory.c_str(), id.value(), id.value() + 1));
+                  wish.directory, id.value(), id.value() + 1));
   }
   const Status absolute = make_absolute(wish.directory);
   const Result<ClusterPlan> plan = absolute.ok()

@@ -2,8 +2,6 @@
 // necessary, and becomes the program etcd. The unit driftlock-etcd runs it.
 // `driftlock cluster compact`: frees the space of that etcd.
 #include <fcntl.h>
-#include <ifaddrs.h>
-#include <netdb.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 
@@ -13,6 +11,7 @@
 
 #include "hw/os/descriptor.hpp"
 #include "hw/os/errno_error.hpp"
+#include "hw/os/whole_file.hpp"
 #include "hw/tls/certificates.hpp"
 #include "src/command/settings.hpp"
 #include "src/command/setup/cluster_plan.hpp"
@@ -26,35 +25,9 @@ using EtcdFlags = std::vector<std::string>;
 
 constexpr std::time_t kCertificateLifeS = std::time_t{3650} * 86'400;
 
-// A member that checks source addresses, as an earlier release's does, refuses a peer whose address
-// is not in the peer's certificate. The kernel may choose any address of the machine.
-std::vector<std::string> certified_addresses(const std::string& peer_address) {
-  constexpr std::size_t kAddressesMax = 256;
-  std::vector<std::string> addresses{peer_address};
-  ifaddrs* list = nullptr;
-  if (getifaddrs(&list) != 0) return addresses;
-  for (ifaddrs* each = list; each != nullptr && addresses.size() < kAddressesMax;
-       each = each->ifa_next) {
-    std::array<char, NI_MAXHOST> host{};
-    if (getnameinfo(each->ifa_addr, sizeof(sockaddr_in6), host.data(), host.size(), nullptr, 0,
-                    NI_NUMERICHOST) == 0 &&
-        std::ranges::count(host, '%') == 0 && host.data() != peer_address)
-      addresses.emplace_back(host.data());
-  }
-  freeifaddrs(list);
-  return addresses;
-}
-
 // The running node may read the file at any time.
 Status replace_pem(const std::string& path, const Result<std::string>& pem) {
-  if (!pem.ok()) return pem.error();
-  const std::string draft = path + ".new";
-  errno = ENOSPC;  // a short write sets none
-  const Descriptor file(open(draft.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (file.is_open() && write(file.get(), pem->data(), pem->size()) == std::ssize(pem.value()) &&
-      rename(draft.c_str(), path.c_str()) == 0)
-    return done();
-  return errno_error("cannot write " + path);
+  return pem.ok() ? write_whole_file(path, pem.value(), S_IRUSR | S_IWUSR) : pem.error();
 }
 
 Status renew_certificate(const Options::Cluster& options) {
@@ -65,7 +38,7 @@ Status renew_certificate(const Options::Cluster& options) {
       !written.ok())
     return written;
   return replace_pem(etcd.tls().certificate,
-                     issue_identity(authority.value(), certified_addresses(options.peer_address),
+                     issue_identity(authority.value(), {options.peer_address},
                                     std::time(nullptr) + kCertificateLifeS));
 }
 

@@ -7,6 +7,7 @@
 #include "hw/os/socket_address.hpp"
 #include "hw/tls/certificates.hpp"
 #include "src/base/printable.hpp"
+#include "src/base/text_lists.hpp"
 #include "src/command/setup/keygen.hpp"
 #include "src/command/words.hpp"
 #include "src/node/config/options.hpp"
@@ -37,7 +38,7 @@ std::string address_with_port(const std::string& address, std::int64_t port) {
 }
 
 Result<PlannedNode> parse_node(const ClusterWish& wish, std::size_t index, std::size_t id) {
-  const std::vector<std::string> parts = split_at_commas(wish.nodes[index]);
+  const std::vector<std::string> parts = split(wish.nodes[index], ',');
   if (parts.empty()) return Error{"it needs an address"};
   PlannedNode node{parts[0], "node" + std::to_string(id), wish.interface, parts[0]};
   const std::map<std::string, std::string*> fields{{"name=", &node.name},

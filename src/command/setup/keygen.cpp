@@ -131,8 +131,7 @@ void add_keygen_command(CommandSyntax& parent) {
   line.option("--name", own.name,
               "the key's name, for people [client]; --client-id chooses its id");
   line.flag(
-      "--no-encrypt", [&own] { own.encrypts = false; },
-      "sessions are only signed, as release 0.1.0 needs");
+      "--no-encrypt", [&own] { own.encrypts = false; }, "sessions are only signed");
   line.callback(
       "--write", [&own](const std::string& list) { own.namespaces = list; },
       "namespaces in which it may take locks, as 7,100-199 or '*' [0; all for a first key]");

@@ -1,9 +1,12 @@
 #include "src/command/text/dates.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <chrono>
 #include <cmath>
+#include <ctime>
+#include <utility>
 
 #include "src/command/text/cells.hpp"
 
@@ -22,124 +25,123 @@ void skip(std::string_view& text, std::string_view any_of) {
   text.remove_prefix(std::min(text.find_first_not_of(any_of), text.size()));
 }
 
-// -1 if there is none.
-int take_number(std::string_view& text, int digits_max) {
-  int value = -1;
-  for (; digits_max > 0 && !text.empty() && is_digit(text[0]); --digits_max) {
-    value = std::max(value, 0) * 10 + (text[0] - '0');
-    text.remove_prefix(1);
-  }
-  return value;
+// By strptime(). A number must end where the format ends.
+bool take(std::string_view& text, const char* format, std::tm& fields) {
+  std::array<char, 32> head{};
+  text.copy(head.data(), head.size() - 1);
+  std::tm read = fields;
+  const char* const end = strptime(head.data(), format, &read);
+  if (end == nullptr || (is_digit(*end) && is_digit(*(end - 1)))) return false;
+  text.remove_prefix(end - head.data());
+  fields = read;
+  return true;
 }
 
-// Which of the names, from 1; they may be cut to three letters. 0 if it is none.
-int take_name(std::string_view& text, std::initializer_list<std::string_view> names) {
-  std::string_view rest = text;
-  skip(rest, " ");
-  std::size_t length = 0;
-  while (length < rest.size() && std::isalpha(static_cast<unsigned char>(rest[length]))) ++length;
-  if (length == 0) return 0;
-  const std::string word = lower(rest.substr(0, length));
-  int number = 0;
-  for (const std::string_view name : names) {
-    ++number;
-    if (name != word && (length < 3 || !name.starts_with(word))) continue;
-    text = rest.substr(length);
-    return number;
-  }
-  return 0;
+bool take_any(std::string_view& text, std::initializer_list<const char*> formats, std::tm& fields) {
+  return std::ranges::any_of(formats, [&](const char* each) { return take(text, each, fields); });
 }
 
-int take_month(std::string_view& text) {
-  return take_name(text, {"january", "february", "march", "april", "may", "june", "july", "august",
-                          "september", "october", "november", "december"});
-}
-
-struct Day {
-  int year = -1;
-  int month = 0;
-  int day = 0;
-  bool by_order = false;
-};
-
-int take_year(std::string_view& text) {
+// A number before a colon is an hour.
+bool take_year(std::string_view& text, std::tm& fields) {
   std::string_view rest = text;
   skip(rest, " ,.-/");
-  const int year = take_number(rest, 4);
-  if (year < 0 || rest.starts_with(':')) return -1;
+  std::tm read = fields;
+  if (!take_any(rest, {"%y", "%Y"}, read) || rest.starts_with(':')) return false;
   text = rest;
-  return year < 100 ? year + (year < 70 ? 2000 : 1900) : year;
+  fields = read;
+  return true;
 }
 
-Day scan_day(std::string_view& text, DateOrder order) {
-  if (const int month = take_month(text)) {
-    skip(text, " .-");
-    const int day = take_number(text, 2);
-    return {take_year(text), month, day};
+Date scan_day(std::string_view& text, DateOrder order, std::tm& fields) {
+  constexpr int kYear1000 = -900;  // in a std::tm
+  const std::string_view whole = text;
+  if (take_any(text, {"%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d"}, fields) && fields.tm_year > kYear1000)
+    return {.calendar = Calendar::kFull};
+  text = whole;
+  const bool by_order = order == DateOrder::kDayFirst
+                            ? take_any(text, {"%d/%m/", "%d-%m-"}, fields)
+                            : take_any(text, {"%m/%d/", "%m-%d-"}, fields);
+  if (by_order || take(text, "%d.%m.", fields)) {
+    if (!take_year(text, fields) || fields.tm_year < 0) return {};
+    return {.calendar = Calendar::kFull, .by_order = by_order};
   }
-  const int first = take_number(text, 4);
-  const std::string_view mark = text.substr(0, 1);
-  if (first < 0 || !take(text, "-/. ")) return {};
-  if (const int month = take_month(text)) return {take_year(text), month, first};
-  const int second = take_number(text, 2);
-  if (mark == " " || !take(text, mark)) return {};
-  if (first > 1000) return {first, second, take_number(text, 2)};
-  const int year = take_year(text);
-  if (year < 1900) return {};
-  if (mark == ".") return {year, second, first};
-  return order == DateOrder::kDayFirst ? Day{year, second, first, true}
-                                       : Day{year, first, second, true};
+  // Some spreadsheets write "Sept".
+  if (!take_any(text,
+                {"%b %d", "%b. %d", "%b-%d", "%bt %d", "%d %bt", "%d-%bt", "%d %b", "%d-%b",
+                 "%d/%b", "%d. %b"},
+                fields))
+    return {};
+  if (take_year(text, fields)) return {.calendar = Calendar::kFull};
+  fields.tm_year = 72;  // a leap year
+  return {.calendar = Calendar::kNoYear};
 }
 
 Date take_day(std::string_view& text, DateOrder order) {
-  constexpr int kLeapYear = 1972;
   std::string_view rest = text;
-  if (take_name(rest,
-                {"monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"})) {
-    skip(rest, ", ");
-  }
-  const Day found = scan_day(rest, order);
-  const auto day =
-      std::chrono::year(found.year < 0 ? kLeapYear : found.year) / found.month / found.day;
-  if (found.day > 31 || found.month > 12 || !day.ok()) return {};
+  std::tm fields{};
+  if (!rest.empty() && !is_digit(rest[0]) && take(rest, " %a", fields)) skip(rest, ", ");
+  skip(rest, " ");
+  Date date = scan_day(rest, order, fields);
+  const auto day = std::chrono::year(1900 + fields.tm_year) / (fields.tm_mon + 1) / fields.tm_mday;
+  if (date.calendar == Calendar::kNone || !day.ok()) return {};
   text = rest;
-  return {static_cast<double>(std::chrono::sys_days(day).time_since_epoch().count()) * kDay_s,
-          found.year < 0 ? Calendar::kNoYear : Calendar::kFull, found.by_order};
+  date.seconds =
+      static_cast<double>(std::chrono::sys_days(day).time_since_epoch().count()) * kDay_s;
+  return date;
+}
+
+// Takes the next word, in any case, if it is one of `words`.
+std::string take_word(std::string_view& text, std::initializer_list<std::string_view> words) {
+  std::string_view rest = text;
+  skip(rest, " ");
+  const auto* const end =
+      std::ranges::find_if(rest, [](unsigned char each) { return std::isalpha(each) == 0; });
+  std::string word = lower({rest.begin(), end});
+  if (word.empty() || !is_one_of(word, words)) return "";
+  text = rest.substr(word.size());
+  return word;
 }
 
 // Seconds east of UTC. A zone's name is passed over: one may stand for several zones.
 double take_zone(std::string_view& text) {
-  take_name(text, {"z",   "utc", "gmt", "tai", "cet", "cest", "eet", "eest", "bst", "msk", "ist",
+  constexpr long kOffsetMaxS = 15 * 3600L;
+  take_word(text, {"z",   "utc", "gmt", "tai", "cet", "cest", "eet", "eest", "bst", "msk", "ist",
                    "jst", "kst", "est", "edt", "cst", "cdt",  "mst", "mdt",  "pst", "pdt"});
   std::string_view rest = text;
   const bool apart = take(rest, " ");
-  const double sign = rest.starts_with('-') ? -1.0 : 1.0;
-  if (!take(rest, "+-")) return 0.0;
-  const int hours = take_number(rest, 2);
-  take(rest, ":");
-  const int minutes = take_number(rest, 2);
-  if (hours < 0 || hours > 14 || (apart && minutes % 15 != 0)) return 0.0;
+  if (!rest.starts_with('+') && !rest.starts_with('-')) return 0.0;
+  // After a blank, only a whole offset differs from a number in the next column.
+  const std::size_t length = rest.size();
+  std::tm fields{};
+  if (std::string_view hour = rest.substr(1); !apart && take(hour, "%H", fields) && hour.empty()) {
+    text = hour;
+    return (rest[0] == '-' ? -3600.0 : 3600.0) * fields.tm_hour;
+  }
+  if (!take(rest, "%z", fields) || std::labs(fields.tm_gmtoff) >= kOffsetMaxS) return 0.0;
+  if (apart && (length - rest.size() < 5 || fields.tm_gmtoff % 900 != 0)) return 0.0;
   text = rest;
-  return sign * (hours * 3600.0 + std::max(minutes, 0) * 60.0);
+  return static_cast<double>(fields.tm_gmtoff);
 }
 
 std::optional<double> take_time(std::string_view& text) {
   std::string_view rest = text;
   skip(rest, " T_,");
-  int hours = take_number(rest, 2);
-  const int minutes = take(rest, ":") ? take_number(rest, 2) : -1;
-  double seconds = take(rest, ":") ? take_number(rest, 2) : 0;
-  if (hours < 0 || hours > 24 || minutes < 0 || minutes > 59 || seconds < 0 || seconds > 60) {
-    return std::nullopt;
+  std::tm fields{};
+  if (!take(rest, "%H:%M", fields)) {
+    if (!take(rest, "24:%M", fields)) return std::nullopt;
+    fields.tm_hour = 24;
   }
-  if (take(rest, ".,")) {
-    double place = 1.0;
-    while (!rest.empty() && is_digit(rest[0])) seconds += take_number(rest, 1) * (place /= 10);
+  if (rest.starts_with(':') && !take(rest, ":%S", fields)) return std::nullopt;
+  double seconds = fields.tm_sec;
+  if (take(rest, ".,")) {  // strptime() knows no fractions
+    for (double place = 0.1; !rest.empty() && is_digit(rest[0]); rest.remove_prefix(1))
+      seconds += (rest[0] - '0') * std::exchange(place, place / 10);
   }
-  if (const int half = take_name(rest, {"am", "pm"})) hours = hours % 12 + 12 * (half - 1);
+  if (const std::string half = take_word(rest, {"am", "pm"}); !half.empty())
+    fields.tm_hour = fields.tm_hour % 12 + (half == "pm" ? 12 : 0);
   seconds -= take_zone(rest);
   text = rest;
-  return hours * 3600.0 + minutes * 60.0 + seconds;
+  return fields.tm_hour * 3600.0 + fields.tm_min * 60.0 + seconds;
 }
 
 // Whether `text` begins like `form`, in which 0 stands for any digit.

@@ -4,10 +4,13 @@
 #include <zlib.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
+#include "hw/os/to_utf8.hpp"
+#include "src/base/json_names.hpp"
 #include "src/base/printable.hpp"
 
 namespace driftlock::table {
@@ -21,37 +24,12 @@ constexpr const char* kExpandsTooFar =
     "expands beyond the limit for gzip files, 512 MiB or 10 million lines: unpack it first";
 constexpr std::size_t kRowLinesMax = 16;
 
-void append_utf8(std::string& text, std::uint32_t code) {
-  constexpr std::array<std::uint32_t, 4> kLead{0x00, 0xC0, 0xE0, 0xF0};
-  const int more = int{code >= 0x80} + int{code >= 0x800} + int{code >= 0x10000};
-  text += static_cast<char>(kLead[more] | code >> (6 * more));
-  for (int i = more; i-- > 0;) text += static_cast<char>(0x80 | (code >> (6 * i) & 0x3F));
-}
-
-// Returns how many bytes were taken: a character may go on in the next chunk.
-std::size_t append_utf16(std::string& text, std::string_view raw, bool big_endian) {
-  const auto unit = [&](std::size_t at) -> std::uint32_t {
-    const auto first = static_cast<std::uint8_t>(raw[at]);
-    const auto second = static_cast<std::uint8_t>(raw[at + 1]);
-    return big_endian ? first << 8 | second : second << 8 | first;
-  };
-  std::size_t at = 0;
-  for (; at + 2 <= raw.size(); at += 2) {
-    std::uint32_t code = unit(at);
-    if (code >= 0xD800 && code < 0xDC00) {
-      if (at + 4 > raw.size()) break;
-      at += 2;
-      code = 0x10000 + ((code & 0x3FF) << 10 | (unit(at) & 0x3FF));
-    }
-    append_utf8(text, code);
-  }
-  return at;
-}
-
-// A byte that is no UTF-8 is Latin-1. Typographic spaces and minus signs become plain ones;
+// A line that is not UTF-8 is Latin-1. Typographic spaces and minus signs become plain ones;
 // zero-width characters are removed, as are a terminal's colours and the zeros that a crash leaves
 // in a log.
-std::string normalized(std::string_view line) {
+std::string normalized(std::string bytes) {
+  if (!is_utf8(bytes)) bytes = take_as_utf8(bytes, "ISO-8859-1").value_or(printable(bytes));
+  std::string_view line = bytes;
   std::string plain;
   while (!line.empty()) {
     if (line.starts_with("\x1B[")) {
@@ -61,17 +39,15 @@ std::string normalized(std::string_view line) {
         continue;
       }
     }
-    Character character = first_character(line);
-    if (character.bytes == 0) character = {1, static_cast<std::uint8_t>(line[0])};
-    line.remove_prefix(character.bytes);
-    const std::uint32_t code = character.code;
+    const auto [length, code] = first_character(line);
     if (code == 0xA0 || code == 0x2009 || code == 0x202F) {
       plain += ' ';
     } else if (code == 0x2212 || code == 0x2013) {
       plain += '-';
     } else if (code != 0 && code != 0x1A && code != 0x200B && code != 0xFEFF) {
-      append_utf8(plain, code);
+      plain += line.substr(0, length);
     }
+    line.remove_prefix(length);
   }
   return plain;
 }
@@ -128,29 +104,18 @@ void TextFile::append_bytes(std::string& bytes) {
   } while (read_chunk());
 }
 
-// With or without a byte order mark: every other byte of digits in UTF-16 is zero.
-void TextFile::find_encoding() {
-  std::array<std::size_t, 2> zeros{};
-  for (std::size_t i = 0; i < raw_.size(); ++i) zeros[i % 2] += raw_[i] == 0 ? 1 : 0;
-  encoding_ = Encoding::kBytes;
-  if (zeros[1] > zeros[0] + raw_.size() / 8) encoding_ = Encoding::kUtf16Little;
-  if (zeros[0] > zeros[1] + raw_.size() / 8) encoding_ = Encoding::kUtf16Big;
-}
-
 bool TextFile::decode_chunk() {
-  if (encoding_ == Encoding::kUnknown) {
-    find_encoding();
+  if (!std::exchange(has_begun_, true)) {
+    encoding_ = take_utf16_mark(raw_);
   } else if (!read_chunk()) {
     return false;
   }
-  text_.clear();
   at_ = 0;
-  if (encoding_ == Encoding::kBytes) {
-    text_.swap(raw_);
-  } else {
-    raw_.erase(0, append_utf16(text_, raw_, encoding_ == Encoding::kUtf16Big));
-  }
-  return true;
+  std::optional<std::string> text =
+      encoding_ == nullptr ? std::exchange(raw_, {}) : take_as_utf8(raw_, encoding_);
+  if (!text) failure_ = "begins like UTF-16, but is not: save it as UTF-8";
+  text_ = std::move(text).value_or("");
+  return failure_.empty();
 }
 
 bool TextFile::read_line(std::string& line) {
@@ -169,7 +134,7 @@ bool TextFile::read_line(std::string& line) {
     if (line.size() > kLineBytesMax) failure_ = "has a line of more than 1 MiB: is it text?";
   }
   if (compressed_ && ended && number_ >= kExpandedLinesMax) failure_ = kExpandsTooFar;
-  if (!plain) line = normalized(line);
+  if (!plain) line = normalized(std::move(line));
   return failure_.empty() && (ended || !line.empty());
 }
 

@@ -35,19 +35,17 @@ class TextFile {
   [[nodiscard]] Status status() const { return failure_.empty() ? done() : Error{failure_}; }
 
  private:
-  enum class Encoding { kUnknown, kBytes, kUtf16Little, kUtf16Big };
-
   explicit TextFile(gzFile_s* file);
   bool read_chunk();
-  void find_encoding();
   bool decode_chunk();
   bool read_line(std::string& line);
 
   std::unique_ptr<gzFile_s, int (*)(gzFile_s*)> file_;
   bool compressed_ = false;
-  Encoding encoding_ = Encoding::kUnknown;
-  std::string raw_;   // read, not yet decoded
-  std::string text_;  // decoded; given out up to at_
+  bool has_begun_ = false;
+  const char* encoding_ = nullptr;  // null: bytes
+  std::string raw_;                 // read, not yet decoded
+  std::string text_;                // decoded; given out up to at_
   std::size_t at_ = 0;
   bool after_return_ = false;  // the last line ended with CR: a LF belongs to it
   std::vector<std::string> head_;

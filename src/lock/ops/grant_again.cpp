@@ -3,9 +3,7 @@
 
 namespace driftlock {
 
-// No early grants under quotas: an unused one must not count, and a used one must. Nor under
-// `fence` in a cluster: an owner of an earlier version would not recognize an early grant, and
-// would let it be taken over.
+// No early grants under quotas: an unused one must not count, and a used one must.
 bool Engine::may_grant_on_release(std::uint32_t session, const LockKey& name,
                                   const ClockReading& now) const {
   const NamespaceOptions& space = ledger_.namespaces.options(name.namespace_id);
@@ -15,7 +13,6 @@ bool Engine::may_grant_on_release(std::uint32_t session, const LockKey& name,
                        quotas.acquires_per_second_max != 0 ||
                        ledger_.locks.locks_in_use() >= ledger_.locks.locks_max() / 2;
   return !limited && space.prediction == PredictionMode::kAct &&
-         !(space.fence && ledger_.options.clustered) &&
          rights_.may(session, name.namespace_id, Access::kWrite) &&
          authority_.ownership.may_grant(now, authority_.ownership.duty_of(name)) ==
              wire::Status::kOk;
@@ -32,7 +29,8 @@ void Engine::grant_again(std::uint32_t session, const wire::Request& request,
     return;
   }
   const LockKey name = lock_named_by(request);
-  // An earlier client would reclaim such a grant when it uses it, instead of confirming it.
+  // A client that does not know lanes would reclaim such a grant when it uses it, instead of
+  // confirming it.
   const bool misreads = (request.flags & wire::kKnowsLanes) == 0 && ledger_.options.clustered &&
                         authority_.ownership.duty_of(name).first_token != 0;
   if (misreads || !may_grant_on_release(session, name, now)) return;

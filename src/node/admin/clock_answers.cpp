@@ -1,11 +1,10 @@
 #include "src/node/admin/clock_answers.hpp"
 
-#include <sodium/utils.h>
-
 #include <nlohmann/json.hpp>
 
 #include "src/node/threads/clock_thread.hpp"
 #include "src/node/web/metric_writer.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock {
 namespace {
@@ -109,12 +108,7 @@ json clock_answer(const ClockThread& clock) {
 }
 
 json clock_recording_answer(const ClockThread& clock) {
-  const std::string bytes = clock.recent_recording();
-  std::string text(sodium_base64_encoded_len(bytes.size(), sodium_base64_VARIANT_ORIGINAL), '\0');
-  sodium_bin2base64(text.data(), text.size(), reinterpret_cast<const unsigned char*>(bytes.data()),
-                    bytes.size(), sodium_base64_VARIANT_ORIGINAL);
-  text.pop_back();  // the terminator
-  return {{"recording", text}};
+  return {{"recording", to_base64(clock.recent_recording())}};
 }
 
 void write_clock_reference(MetricWriter& out, const ClockThread& clock) {

@@ -53,6 +53,12 @@ void judge_peer(const ClusterReport::NodeLine& node, const ClusterReport& report
   const std::string who = "node " + std::to_string(id) + " (" + node.record.name + ")";
   if (!node.alive) {
     problems.push_back(silence_of(node));
+  } else if (node.record.is_too_old()) {
+    problems.push_back({"node_too_old", Weight::kWarning,
+                        "node " + std::to_string(id) + " is too old: " + node.record.name +
+                            " runs a release before 0.2.0. It gets no slots, and any pause of "
+                            "etcd stops the cluster",
+                        "upgrade that node, or stop and remove it", id});
   } else if (!node.record.shares_keys_with(report.nodes.front().record)) {
     problems.push_back({"cluster_key", Weight::kWarning,
                         who + " has another key in its cluster.key_file",
@@ -156,13 +162,6 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
                         "an operator has drained this node: it takes no slots",
                         "`driftlock cluster undrain " + std::to_string(report.self) + "`"});
   }
-  for (const ClusterReport::NodeLine& node : report.nodes) {
-    if (!node.alive || node.record.gossip_port != 0) continue;
-    problems.push_back(
-        {"clock_unchecked", Weight::kWarning,
-         "node " + std::to_string(node.record.id) + " does not gossip, so nobody checks its clock",
-         "upgrade that node", node.record.id});
-  }
   for (const cluster::NodeId id : stopped_voters(report)) {
     if (report.answering.contains(id)) continue;
     problems.push_back(
@@ -176,7 +175,7 @@ void judge_cluster(const ClusterReport& report, const ClockReading& now, Problem
   judge_etcd(report, now, problems);
 }
 
-// An earlier release does not date what it writes, so a time that was ahead must be waited out.
+// A record of an old format has no date, so a time that was ahead must be waited out.
 void judge_waits(const ClusterReport& report, const ClockReading& now, Nanoseconds term_max_ns,
                  Problems& problems) {
   constexpr const char* kRemedy =

@@ -85,6 +85,7 @@ void remove_etcd_member(const NodeView& view, std::int64_t node_id, nlohmann::js
     left = etcd.remove(member);
   answer = {{"removing", node_id}};
   if (!left.ok()) {
+    answer["etcd_keeps_member"] = true;
     answer["warning"] =
         "etcd still has the node's member, so repeat the command: " + left.error().message;
   } else if (left->size() < 3) {

@@ -15,7 +15,7 @@ struct Problem {
     kStopsLocks,  // some locks are not served, now or within seconds
     kNotReady,    // this node grants nothing new
   };
-  const char* cause = "";  // one word; docs/health.md lists them
+  const char* cause = "";  // one word; docs/runbook.md lists them
   Weight weight = Weight::kWarning;
   std::string text;
   std::string remedy;                  // has no changing figures, since it is a metric's label

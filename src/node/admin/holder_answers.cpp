@@ -191,7 +191,7 @@ json::array_t joined_locks(NodeAnswers& answers, const SlotSources& sources) {
   return locks;
 }
 
-// A node that has not answered, or runs an earlier release, stays where it was.
+// A node that has not answered stays where it was.
 json next_skips(json skips, const NodeAnswers& answers) {
   for (const NodeAnswer& each : answers) {
     if (each.answer.contains("next_skip"))

@@ -1,4 +1,4 @@
-node_admin_lib = static_library('driftlock_node_admin',
+node_admin_sources = files(
   'admin.cpp',
   'admin_answers.cpp',
   'admin_orders.cpp',
@@ -11,8 +11,4 @@ node_admin_lib = static_library('driftlock_node_admin',
   'holder_answers.cpp',
   'lock_times.cpp',
   'remote_operators.cpp',
-  'whole_cluster.cpp',
-  findings_answer_sources,
-  settings_answer_sources,
-  dependencies: [cluster_dep, predict_dep, json_dep, prometheus_dep, hw_tls_dep],
-  override_options: wiring)
+  'whole_cluster.cpp')

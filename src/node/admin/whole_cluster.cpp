@@ -67,8 +67,7 @@ NodeAnswers ask_peers(const PeerView& view, json question, cluster::NodeId only)
   for (const ClusterReport::NodeLine& node : report.nodes) {
     if (node.record.id == report.self || (only != 0 && node.record.id != only)) continue;
     errands.push_back({node.record.id, node.alive || node.is_unbound, bytes});
-    const char* why =
-        node.alive ? "it does not answer in time, or runs an earlier release" : "it is silent";
+    const char* why = node.alive ? "it does not answer in time" : "it is silent";
     if (bytes.size() >= cluster::InquiryPart::kBytesMax)
       why = "the question is longer than 1,127 bytes";
     answers.push_back(

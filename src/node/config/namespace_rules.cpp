@@ -6,6 +6,8 @@
 #include <set>
 #include <string_view>
 
+#include "src/base/text_lists.hpp"
+
 namespace driftlock {
 namespace {
 
@@ -14,19 +16,9 @@ constexpr const char* kAllowed =
     "suspect_one_in=1..1000000000, locks_max=0.., sessions_max=0.., acquires_per_second_max=0.., "
     "total_locks_max=0.., total_kept_max=0.., hold_max_ms=0..";
 
-std::string_view trimmed(std::string_view text) {
-  const auto begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string_view::npos) return {};
-  return text.substr(begin, text.find_last_not_of(" \t\r\n") - begin + 1);
-}
-
-std::vector<std::string_view> parts_of(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (!text.empty()) {
-    const auto end = std::min(text.find(separator), text.size());
-    if (const auto part = trimmed(text.substr(0, end)); !part.empty()) parts.push_back(part);
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+std::vector<std::string> parts_of(std::string_view text, char separator) {
+  std::vector<std::string> parts = split(text, separator);
+  std::erase(parts, "");
   return parts;
 }
 
@@ -79,14 +71,14 @@ Status visit_rules(const std::string& text, const Visit& visit) {
   for (const std::string_view line : parts_of(text, ';')) {
     const auto colon = std::min(line.find(':'), line.size());
     std::uint32_t id = 0;
-    if (colon == line.size() || !whole(trimmed(line.substr(0, colon)), 0xFFFF, id)) {
-      return refused(line, trimmed(line.substr(0, colon)));
+    if (colon == line.size() || !whole(stripped(line.substr(0, colon)), 0xFFFF, id)) {
+      return refused(line, stripped(line.substr(0, colon)));
     }
     NamespaceRule rule;
     for (const std::string_view part : parts_of(line.substr(colon + 1), ',')) {
       const auto equals = std::min(part.find('='), part.size());
-      const std::string_view key = trimmed(part.substr(0, equals));
-      const std::string_view value = trimmed(part.substr(std::min(equals + 1, part.size())));
+      const std::string_view key = stripped(part.substr(0, equals));
+      const std::string_view value = stripped(part.substr(std::min(equals + 1, part.size())));
       if (NamespaceOptions tried; !set_rule(tried, key, value)) return refused(line, part);
       rule[std::string(key)] = value;
     }
@@ -134,11 +126,11 @@ std::vector<std::string> repeated_rules(const std::string& text) {
     const std::size_t colon = line.find(':');
     std::set<std::string_view> keys;
     for (const std::string_view part : parts_of(line.substr(colon + 1), ',')) {
-      const std::string_view key = trimmed(part.substr(0, part.find('=')));
+      const std::string_view key = stripped(part.substr(0, part.find('=')));
       if (keys.insert(key).second) continue;
       warnings.push_back("namespaces.rules: " + std::string(key) +
                          " is given twice for namespace " +
-                         std::string(trimmed(line.substr(0, colon))) + "; the last value counts");
+                         std::string(stripped(line.substr(0, colon))) + "; the last value counts");
     }
   }
   return warnings;

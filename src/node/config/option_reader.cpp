@@ -22,7 +22,7 @@ std::optional<OptionValue> value_of(const toml::node& node) {
 std::string known_keys(std::string_view section) {
   std::string keys;
   for (const OptionRow& row : option_rows()) {
-    if (row.section() != section || row.help == nullptr) continue;
+    if (row.section() != section) continue;
     if (!keys.empty()) keys += ", ";
     keys += row.key();
   }

@@ -224,8 +224,8 @@ std::vector<OptionRow> connection_rows() {
        "quota. If etcd may have other users, they compact only once half of that quota is used."},
       {"cluster.encrypt", Flag{DRIFTLOCK_FIELD(bool, cluster.encrypt), true},
        "Whether the node encrypts its traffic to other nodes, including gossip. It always "
-       "accepts encrypted and unencrypted traffic. Release 0.1.0 accepts only unencrypted "
-       "traffic. If it is true at all nodes, kept locks and values are encrypted in etcd too."},
+       "accepts encrypted and unencrypted traffic. If it is true at all nodes, kept locks and "
+       "values are encrypted in etcd too."},
   };
 }
 
@@ -331,9 +331,6 @@ std::vector<OptionRow> predict_rows() {
       {"predict.patience_ms", DRIFTLOCK_NUMBER(predict.patience_ms, 100, 1, 60'000),
        "Minimum time that the node waits for the answer to a request to renew. The node waits "
        "three times the client's usual response time if that is longer."},
-      {"predict.term_min_ms", DRIFTLOCK_NUMBER(predict.term_min_ms, 1000, 10, 3'600'000), nullptr},
-      {"predict.term_max_ms", DRIFTLOCK_NUMBER(predict.term_max_ms, 10'000, 10, 3'600'000),
-       nullptr},
       {"predict.asks_per_minute_client",
        DRIFTLOCK_NUMBER(predict.asks_per_minute_client, 60, 1, 60'000),
        "Requests to renew that one client gets, on average; four may come at once."},

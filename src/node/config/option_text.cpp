@@ -86,8 +86,7 @@ constexpr std::array<std::string_view, 25> kCommonOptions{"node.name",
                                                           "log.grants"};
 
 bool is_further_option(const OptionRow& row, const OptionSection& section) {
-  return row.section() == section.name && row.help != nullptr &&
-         std::ranges::count(kCommonOptions, row.name) == 0;
+  return row.section() == section.name && std::ranges::count(kCommonOptions, row.name) == 0;
 }
 
 std::string help_lines(const OptionRow& row) {

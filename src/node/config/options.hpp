@@ -163,8 +163,6 @@ struct Options {
     std::int64_t silence_one_in = 0;
     std::int64_t silence_floor_ms = 0;
     std::int64_t patience_ms = 0;
-    std::int64_t term_min_ms = 0;
-    std::int64_t term_max_ms = 0;
     std::int64_t asks_per_minute_client = 0;
     std::int64_t asks_per_second = 0;
     std::int64_t self_suspect_percent = 0;
@@ -217,7 +215,7 @@ struct Text {
 struct OptionRow {
   std::string_view name;  // "section.key"
   std::variant<WholeNumber, Flag, Choice, Text> kind;
-  const char* help;  // null: the option has no effect; it is accepted, and not shown
+  const char* help;
 
   [[nodiscard]] std::string_view section() const { return name.substr(0, name.find('.')); }
   [[nodiscard]] std::string_view key() const { return name.substr(name.find('.') + 1); }

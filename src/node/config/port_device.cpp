@@ -7,6 +7,7 @@
 #include "hw/os/numa.hpp"
 #include "hw/os/socket_address.hpp"
 #include "src/base/leading_number.hpp"
+#include "src/base/text_lists.hpp"
 
 namespace driftlock {
 namespace {
@@ -33,7 +34,7 @@ std::string linked_name(const std::string& path) {
 
 PortDevice::PortDevice(const Options::Port& options) : options_(options) {
   if (options.kind != "dpdk") return;
-  arguments_ = split_at_commas(options.device);
+  arguments_ = split(options.device, ',');
   name_ = with_domain(arguments_.front());
   arguments_.erase(arguments_.begin());
 }

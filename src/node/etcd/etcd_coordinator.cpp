@@ -6,17 +6,11 @@
 #include <utility>
 
 #include "src/base/printable.hpp"
+#include "src/base/text_lists.hpp"
 #include "src/node/config/private_file.hpp"
 #include "src/node/etcd/etcd_grpc.hpp"
-#include "src/node/etcd/etcd_json.hpp"
 
 namespace driftlock {
-
-struct EtcdCoordinator::Method {
-  const char* gateway;
-  const char* grpc;
-};
-
 namespace {
 
 using cluster::CoordinatorAnswer;
@@ -49,24 +43,18 @@ bool is_old_token(const std::string& trouble) {
                         "revision in header is old", "user name is empty"});
 }
 
-// It is switched off, refuses a certificate with a name, or is not let in by its own etcd, whose
-// certificate is for servers alone. What etcd itself says begins with "etcdserver".
-bool is_gateways(const HttpResponse& response, const std::string& trouble) {
-  return response.status == 404 || says(trouble, {"CommonName", "HTTP/0.9", "Empty reply"}) ||
-         (response.status >= 415 && !says(trouble, {"etcdserver"}));
-}
-
 bool was_not_applied(const HttpResponse& response, const std::string& trouble) {
   return response.unconnected || response.status == 404 || is_old_token(trouble) ||
-         says(trouble, {"CommonName", "for learner"});
+         says(trouble, {"for learner"});
 }
 
-std::string trouble_of(const HttpResponse& response, bool grpc) {
+std::string trouble_of(const HttpResponse& response) {
   if (response.grpc_status == "0" && response.failure.empty()) return "";
   if (!response.grpc_message.empty()) return printable(response.grpc_message);
   if (!response.failure.empty()) return response.failure;
-  if (response.status != 200) return etcd_refusal(response.status, response.body);
-  return grpc ? "etcd has ended the call without a result" : "";
+  if (response.status == 200) return "etcd has ended the call without a result";
+  return "the answer has the HTTP status " + std::to_string(response.status) +
+         "; a proxy before etcd must pass gRPC on";
 }
 
 std::string with_advice(const std::string& trouble, bool is_own) {
@@ -81,23 +69,14 @@ std::string with_advice(const std::string& trouble, bool is_own) {
   return trouble;
 }
 
-CoordinatorAnswer decode(const CoordinatorRequest& request, const HttpResponse& response,
-                         bool grpc) {
-  return grpc ? etcd_grpc::answer(request, response.body)
-              : etcd_answer(request, response.status, response.body);
-}
-
 }  // namespace
 
 Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
   if (!HttpClient::is_installed()) return Error{"etcd needs libcurl.so.4, which is not installed"};
   EtcdOptions etcd;
-  for (std::size_t at = 0; at <= options.etcd_endpoints.size();) {
-    const std::size_t end =
-        std::min(options.etcd_endpoints.find(',', at), options.etcd_endpoints.size());
-    etcd.endpoints.push_back(options.etcd_endpoints.substr(at, end - at));
-    if (etcd.endpoints.back().ends_with('/')) etcd.endpoints.back().pop_back();
-    at = end + 1;
+  etcd.endpoints = split(options.etcd_endpoints, ',');
+  for (std::string& endpoint : etcd.endpoints) {
+    if (endpoint.ends_with('/')) endpoint.pop_back();
   }
   etcd.user = options.etcd_user;
   if (!options.etcd_user.empty()) {
@@ -115,7 +94,7 @@ Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
   if (own.is_used() && options.peer_address.empty())
     return Error{"cluster.etcd_authority_file needs cluster.peer_address, where etcd listens"};
   etcd.tls = own.tls();
-  etcd.is_own = etcd.prefers_grpc = own.is_used();
+  etcd.is_own = own.is_used();
   if (etcd.is_own) {
     Result<std::vector<std::string>> endpoints = own.endpoints(etcd.endpoints);
     if (!endpoints.ok()) return endpoints.error();
@@ -132,26 +111,22 @@ Result<EtcdOptions> etcd_options(const Options::Cluster& options) {
 EtcdCoordinator::EtcdCoordinator(EtcdOptions options)
     : options_(std::move(options)), http_(options_.tls), needs_token_(!options_.user.empty()) {}
 
-HttpCall EtcdCoordinator::make_call(const Method& method, std::string body,
-                                    std::size_t ahead) const {
-  HttpCall call{.url = options_.endpoints[(endpoint_ + ahead) % options_.endpoints.size()] +
-                       (grpc_ ? method.grpc : method.gateway),
+HttpCall EtcdCoordinator::make_call(const char* method, std::string body, std::size_t ahead) const {
+  HttpCall call{.url = options_.endpoints[(endpoint_ + ahead) % options_.endpoints.size()] + method,
                 .body = std::move(body),
-                .grpc = grpc_,
+                .grpc = true,
                 .timeout_ns = slow_call_ns(options_.timeout_ns)};
-  call.headers = {"Expect:",
-                  grpc_ ? "Content-Type: application/grpc" : "Content-Type: application/json"};
-  if (grpc_) call.headers.emplace_back("TE: trailers");
-  if (!token_.empty()) call.headers.push_back((grpc_ ? "token: " : "Authorization: ") + token_);
+  call.headers = {"Expect:", "Content-Type: application/grpc", "TE: trailers"};
+  if (!token_.empty()) call.headers.push_back("token: " + token_);
   return call;
 }
 
 void EtcdCoordinator::send(HttpCall call, const Then& then, std::size_t ahead) {
-  call.on_end = [this, then, grpc = grpc_, route = route_,
+  call.on_end = [this, then, route = route_,
                  asked = options_.endpoints[(endpoint_ + ahead) % options_.endpoints.size()]](
                     const HttpResponse& response) {
-    const std::string trouble = trouble_of(response, grpc);
-    if (!trouble.empty() && route == route_ && asked == endpoint()) react(response, trouble);
+    const std::string trouble = trouble_of(response);
+    if (!trouble.empty() && route == route_ && asked == endpoint()) react(trouble);
     const std::size_t open = transactions_.size();
     then(response, trouble.empty() ? "" : asked + ": " + with_advice(trouble, options_.is_own));
     const bool has_won = trouble.empty() && transactions_.size() < open;
@@ -169,19 +144,12 @@ void EtcdCoordinator::change_route() {
   watch_at_ = {};
 }
 
-void EtcdCoordinator::react(const HttpResponse& response, const std::string& trouble) {
+void EtcdCoordinator::react(const std::string& trouble) {
   change_route();
   if (is_old_token(trouble)) {
     token_.clear();
     needs_token_ = !options_.user.empty();
-  } else if (!grpc_ && is_gateways(response, trouble)) {
-    grpc_ = true;
   } else {
-    // Nothing there speaks gRPC: a proxy for the gateway may have been down for a moment.
-    const bool was_answered = options_.prefers_grpc
-                                  ? response.status != 0 && response.failure.empty()
-                                  : !response.unconnected && !says(trouble, {"timed out"});
-    if (response.grpc_status.empty() && was_answered) grpc_ = false;
     endpoint_ = (endpoint_ + 1) % options_.endpoints.size();
   }
 }
@@ -218,21 +186,19 @@ void EtcdCoordinator::transact(std::uint64_t id, std::size_t ahead) {
   const auto given_up_at = open.begun_at + std::chrono::nanoseconds(options_.patience_ns);
   if (now + timeout < given_up_at) open.copy_at = now + copy_gap(open);
   ++open.calls;
-  HttpCall call =
-      make_call({"/v3/kv/txn", "/etcdserverpb.KV/Txn"},
-                (grpc_ ? etcd_grpc::transaction : etcd_transaction)(open.request), ahead);
+  HttpCall call = make_call("/etcdserverpb.KV/Txn", etcd_grpc::transaction(open.request), ahead);
   call.timeout_ns = std::max<std::chrono::nanoseconds>(timeout, given_up_at - now).count();
   send(
       std::move(call),
-      [this, id, now, grpc = grpc_](const HttpResponse& response, const std::string& trouble) {
+      [this, id, now](const HttpResponse& response, const std::string& trouble) {
         if (trouble.empty() && transactions_.contains(id)) round_trip_ = Steady::now() - now;
-        call_ended(id, grpc, response, trouble);
+        call_ended(id, response, trouble);
       },
       ahead);
 }
 
 // If a copy is refused because an earlier one was applied, the answer reads what that one wrote.
-void EtcdCoordinator::call_ended(std::uint64_t id, bool grpc, const HttpResponse& response,
+void EtcdCoordinator::call_ended(std::uint64_t id, const HttpResponse& response,
                                  const std::string& trouble) {
   const auto found = transactions_.find(id);
   if (found == transactions_.end()) return;
@@ -241,17 +207,15 @@ void EtcdCoordinator::call_ended(std::uint64_t id, bool grpc, const HttpResponse
   if (trouble.empty()) {
     answering_ = true;
     if (request.page_keys != 0 && response.body.size() > kLongPageBytes) {
-      long_pages_.push_back(std::async(decode, request, response, grpc));
+      long_pages_.push_back(std::async(etcd_grpc::answer, request, response.body));
     } else {
-      revision_ = answers_.emplace_back(decode(request, response, grpc)).revision;
+      revision_ = answers_.emplace_back(etcd_grpc::answer(request, response.body)).revision;
     }
     transactions_.erase(found);
     return;
   }
   if (--open.calls != 0) return;
-  const bool reads = request.puts.empty() && request.deletes.empty();
-  const bool again = was_not_applied(response, trouble) || (reads && grpc_ && !grpc);
-  if (!again || open.tries_left == 0) return fail(id, trouble);
+  if (!was_not_applied(response, trouble) || open.tries_left == 0) return fail(id, trouble);
   --open.tries_left;
   transact(id);
 }
@@ -274,14 +238,13 @@ void EtcdCoordinator::fail(std::uint64_t id, const std::string& trouble) {
 }
 
 void EtcdCoordinator::authenticate(std::size_t tries_left) {
-  HttpCall call = make_call(
-      {"/v3/auth/authenticate", "/etcdserverpb.Auth/Authenticate"},
-      (grpc_ ? etcd_grpc::authenticate : etcd_authenticate)(options_.user, options_.password));
+  HttpCall call = make_call("/etcdserverpb.Auth/Authenticate",
+                            etcd_grpc::authenticate(options_.user, options_.password));
   send(std::move(call),
-       [this, tries_left, grpc = grpc_](const HttpResponse& response, const std::string& trouble) {
-         if (tries_left > 0 && (was_not_applied(response, trouble) || (grpc_ && !grpc)))
+       [this, tries_left](const HttpResponse& response, const std::string& trouble) {
+         if (tries_left > 0 && was_not_applied(response, trouble))
            return authenticate(tries_left - 1);
-         if (trouble.empty()) token_ = (grpc ? etcd_grpc::token : etcd_token)(response.body);
+         if (trouble.empty()) token_ = etcd_grpc::token(response.body);
          needs_token_ = !trouble.empty() && !says(trouble, {"authentication is not enabled"});
          why_no_token_ = trouble;
          if (needs_token_)
@@ -294,12 +257,11 @@ void EtcdCoordinator::authenticate(std::size_t tries_left) {
 void EtcdCoordinator::keep_watching() {
   if (options_.watch_prefix.empty() || Steady::now() < watch_at_) return;
   watch_at_ = Steady::time_point::max();
-  HttpCall call = make_call({"/v3/watch", "/etcdserverpb.Watch/Watch"},
-                            (grpc_ ? etcd_grpc::watch : etcd_watch)(options_.watch_prefix));
-  call.on_data = [this, grpc = grpc_, is_new = true](std::string& stream) mutable {
-    while (const auto message = (grpc ? etcd_grpc::take_frame : etcd_take_line)(stream)) {
+  HttpCall call = make_call("/etcdserverpb.Watch/Watch", etcd_grpc::watch(options_.watch_prefix));
+  call.on_data = [this, is_new = true](std::string& stream) mutable {
+    while (const auto message = etcd_grpc::take_frame(stream)) {
       CoordinatorAnswer answer;
-      if (!(grpc ? etcd_grpc::watched : etcd_watched)(*message, answer)) return false;
+      if (!etcd_grpc::watched(*message, answer)) return false;
       for (const cluster::KeyValue& pair : answer.read) {
         if (auto up_to =
                 written_.add(pair.mod_revision, pair.key.size() + pair.value.size(), space_))
@@ -327,7 +289,7 @@ void EtcdCoordinator::keep_space() {
     http_.start({.url = endpoint() + "/metrics",
                  .timeout_ns = slow_call_ns(options_.timeout_ns),
                  .on_end = [this](const HttpResponse& response) {
-                   if (trouble_of(response, false).empty())
+                   if (response.failure.empty() && response.status == 200)
                      space_ = EtcdSpace::from_metrics(response.body);
                    space_.written_bytes = 0;
                    measured_ = true;
@@ -348,11 +310,10 @@ void EtcdCoordinator::look_for_other_users() {
   request.read_after = {{"/driftlock./", ""}, {"\xff/", "/driftlock/\xff"}};
   request.then = {"/driftlock./", "\xff/"};
   request.page_keys = 1;
-  HttpCall call = make_call({"/v3/kv/txn", "/etcdserverpb.KV/Txn"},
-                            (grpc_ ? etcd_grpc::transaction : etcd_transaction)(request));
-  call.on_end = [this, request, grpc = grpc_](const HttpResponse& response) {
-    if (!trouble_of(response, grpc).empty()) return;
-    if (const CoordinatorAnswer answer = decode(request, response, grpc); answer.reached)
+  HttpCall call = make_call("/etcdserverpb.KV/Txn", etcd_grpc::transaction(request));
+  call.on_end = [this, request](const HttpResponse& response) {
+    if (!trouble_of(response).empty()) return;
+    if (const CoordinatorAnswer answer = etcd_grpc::answer(request, response.body); answer.reached)
       users_ = answer.read.empty() ? EtcdUsers::kOnlyDriftlock : EtcdUsers::kOthersToo;
   };
   http_.start(std::move(call));
@@ -372,10 +333,9 @@ void EtcdCoordinator::follow_members() {
 }
 
 void EtcdCoordinator::compact(std::int64_t revision) {
-  HttpCall call = make_call({"/v3/kv/compaction", "/etcdserverpb.KV/Compact"},
-                            (grpc_ ? etcd_grpc::compact : etcd_compact)(revision));
-  call.on_end = [this, grpc = grpc_](const HttpResponse& response) {
-    why_not_compacted_ = trouble_of(response, grpc);
+  HttpCall call = make_call("/etcdserverpb.KV/Compact", etcd_grpc::compact(revision));
+  call.on_end = [this](const HttpResponse& response) {
+    why_not_compacted_ = trouble_of(response);
     // Only a refusal is worth a warning: after silence or a stale token the next try may succeed.
     if (says(why_not_compacted_, {"has been compacted"})) why_not_compacted_.clear();
     if (!response.failure.empty() || is_old_token(why_not_compacted_)) why_not_compacted_.clear();

@@ -1,7 +1,6 @@
-// EtcdCoordinator: the Coordinator over etcd v3, by its JSON gateway, or by gRPC if that is off or
-// cannot serve this client: transactions, a watch on all keys of the cluster, TLS, user and
-// password, several endpoints, compaction. Owned by the cluster thread, which sleeps in wait().
-// Nothing blocks but wait().
+// EtcdCoordinator: the Coordinator over etcd v3, by gRPC: transactions, a watch on all keys of the
+// cluster, TLS, user and password, several endpoints, compaction. Owned by the cluster thread,
+// which sleeps in wait(). Nothing blocks but wait().
 //
 // A request goes to one endpoint. If that refuses the connection, the next is asked at once. If it
 // is silent, a copy goes to the next endpoint after each `timeout` at most, and the first answer
@@ -36,9 +35,7 @@ struct EtcdOptions {
   Nanoseconds patience_ns = 500 * kMillisecond;  // until the request is given up
   std::string watch_prefix;                      // empty: nothing is watched
   bool compacts = false;
-  bool is_own = false;  // see OwnEtcd: the endpoints follow etcd's members
-  // The gateway of the cluster's own etcd would log a warning for each request.
-  bool prefers_grpc = false;
+  bool is_own = false;         // see OwnEtcd: the endpoints follow etcd's members
   std::string endpoints_file;  // see OwnEtcd
 };
 [[nodiscard]] Result<EtcdOptions> etcd_options(const Options::Cluster& options);
@@ -54,7 +51,6 @@ class EtcdCoordinator final : public cluster::Coordinator {
   // Blocks until one of the descriptors or etcd has data (true), or the timeout passes.
   bool wait(std::span<const int> descriptors, Nanoseconds timeout_ns);
   [[nodiscard]] const std::string& endpoint() const { return options_.endpoints[endpoint_]; }
-  [[nodiscard]] bool speaks_grpc() const { return grpc_; }
   [[nodiscard]] const EtcdSpace& space() const { return space_; }
   // Empty unless etcd is the cluster's own.
   [[nodiscard]] const EtcdMembers& members() const { return member_watch_.members(); }
@@ -69,7 +65,6 @@ class EtcdCoordinator final : public cluster::Coordinator {
  private:
   using Steady = std::chrono::steady_clock;
   static constexpr std::int64_t kNoRevision = -1;  // etcd counts it as compacted already
-  struct Method;
   // `trouble` is empty if etcd has done what was asked.
   using Then = std::function<void(const HttpResponse& response, const std::string& trouble)>;
 
@@ -83,16 +78,15 @@ class EtcdCoordinator final : public cluster::Coordinator {
   };
 
   // `ahead`: how many endpoints after the current one the call goes to.
-  [[nodiscard]] HttpCall make_call(const Method& method, std::string body,
+  [[nodiscard]] HttpCall make_call(const char* method, std::string body,
                                    std::size_t ahead = 0) const;
   void send(HttpCall call, const Then& then, std::size_t ahead = 0);
   void change_route();
-  // After a failure, switches the endpoint, interface or token if that may help.
-  void react(const HttpResponse& response, const std::string& trouble);
+  // After a failure, switches the endpoint or token if that may help.
+  void react(const std::string& trouble);
   [[nodiscard]] Steady::duration copy_gap(const Transaction& open) const;
   void transact(std::uint64_t id, std::size_t ahead = 0);
-  void call_ended(std::uint64_t id, bool grpc, const HttpResponse& response,
-                  const std::string& trouble);
+  void call_ended(std::uint64_t id, const HttpResponse& response, const std::string& trouble);
   void send_copies();
   void fail(std::uint64_t id, const std::string& trouble);
   void authenticate(std::size_t tries_left);
@@ -112,7 +106,6 @@ class EtcdCoordinator final : public cluster::Coordinator {
   std::map<std::uint64_t, Transaction> transactions_;  // without an answer
   Steady::duration round_trip_{};                      // of the last call that has answered one
   std::size_t endpoint_ = 0;
-  bool grpc_ = options_.prefers_grpc;
   bool answering_ = false;   // the last transaction was answered
   std::uint64_t route_ = 0;  // rises whenever react() changes the route
 

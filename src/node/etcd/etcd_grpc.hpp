@@ -1,5 +1,5 @@
 // etcd v3's gRPC interface: the messages of its rpc.proto that a node needs, each in a gRPC frame.
-// Pure; the counterpart of etcd_json.hpp.
+// Pure.
 #pragma once
 
 #include <cstdint>

@@ -4,10 +4,21 @@
 #include <nlohmann/json.hpp>
 
 #include "src/base/printable.hpp"
-#include "src/node/etcd/etcd_json.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock {
 namespace {
+
+// etcd's own explanation, for people.
+std::string etcd_refusal(long http_status, const std::string& body) {
+  constexpr std::size_t kTextMax = 200;
+  const auto answer = nlohmann::json::parse(body, nullptr, false);
+  const bool has_message = answer.contains("message") && answer["message"].is_string();
+  const std::string said = has_message ? answer["message"].get<std::string>()
+                                       : body.substr(0, std::min(body.find('\n'), kTextMax));
+  return "etcd answers " + std::to_string(http_status) +
+         (said.empty() ? "" : ": " + printable(said));
+}
 
 HttpCall member_call(const std::string& endpoint, const char* action,
                      const nlohmann::json& request = nlohmann::json::object()) {

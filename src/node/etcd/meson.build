@@ -1,7 +1,6 @@
 etcd_lib = static_library('driftlock_etcd',
   'etcd_coordinator.cpp',
   'etcd_grpc.cpp',
-  'etcd_json.cpp',
   'etcd_members.cpp',
   'http_client.cpp',
   'own_etcd.cpp',

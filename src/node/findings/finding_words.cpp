@@ -2,28 +2,22 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
 
+#include "src/base/formatted.hpp"
 #include "src/base/printable.hpp"
 
 namespace driftlock {
 namespace {
 
-std::string formatted(const char* format, double number) {
-  std::array<char, 48> text{};
-  std::snprintf(text.data(), text.size(), format, number);
-  return text.data();
-}
-
 std::string amount(Feature feature, float value) {
   const auto number = static_cast<double>(value);
   switch (feature) {
     case Feature::kPace:
-      return formatted("%.0f", std::exp2(number) - 1.0);
+      return formatted("{:.0f}", std::exp2(number) - 1.0);
     case Feature::kRepeats:
     case Feature::kPressure:
     case Feature::kProbeUnanswered:
-      return formatted("%.0f%%", 100.0 * number);
+      return formatted("{:.0f}%", 100.0 * number);
     default:
       return duration_words(static_cast<Nanoseconds>(std::exp2(number)));
   }
@@ -31,7 +25,7 @@ std::string amount(Feature feature, float value) {
 
 std::string percent_of_whole(std::uint16_t share) {
   const double percent = 100.0 * share / HostSigns::kWhole;
-  return formatted(percent < 10.0 ? "%.2g%%" : "%.0f%%", percent);
+  return percent < 10.0 ? formatted("{:.2g}%", percent) : formatted("{:.0f}%", percent);
 }
 
 const char* if_stopped(const HostSigns& host) {
@@ -41,8 +35,8 @@ const char* if_stopped(const HostSigns& host) {
 
 std::string bytes_words(double bytes) {
   constexpr double kMebibyte = 1 << 20;
-  return bytes < 10'000 * kMebibyte ? formatted("%.0f MiB", bytes / kMebibyte)
-                                    : formatted("%.0f GiB", bytes / kMebibyte / 1024);
+  return bytes < 10'000 * kMebibyte ? formatted("{:.0f} MiB", bytes / kMebibyte)
+                                    : formatted("{:.0f} GiB", bytes / kMebibyte / 1024);
 }
 
 // Rounded outwards, so that the words contain the interval.
@@ -53,19 +47,17 @@ std::string interval_words(const Forecast& forecast) {
   const auto* const fitting = std::ranges::find_if(
       kUnits, [&](const auto& each) { return forecast.earliest_s >= 3.0 * each.first; });
   if (fitting != kUnits.end()) unit = *fitting;
-  return formatted("%.0f to ", std::floor(forecast.earliest_s / unit.first)) +
-         formatted("%.0f", std::ceil(forecast.latest_s / unit.first)) + unit.second;
+  return formatted("{:.0f} to ", std::floor(forecast.earliest_s / unit.first)) +
+         formatted("{:.0f}", std::ceil(forecast.latest_s / unit.first)) + unit.second;
 }
 
 std::string use_words(const Warning& warning) {
   const Amount& use = warning.amount;
   if (warning.cause == Feature::kDescriptors || warning.cause == Feature::kThreads)
-    return formatted("%.0f of ", use.used) + formatted("%.0f", use.limit);
+    return formatted("{:.0f} of ", use.used) + formatted("{:.0f}", use.limit);
   if (warning.cause == Feature::kReported)
-    return formatted("%.7g of ", use.used) + formatted("%.7g", use.limit);
-  std::string share = formatted("%.1f%%", std::floor(1000.0 * use.share()) / 10.0);
-  // An agent of an earlier version tells the share alone.
-  if (use.limit <= 1.0F) return share;
+    return formatted("{:.7g} of ", use.used) + formatted("{:.7g}", use.limit);
+  std::string share = formatted("{:.1f}%", std::floor(1000.0 * use.share()) / 10.0);
   return share + " of " + bytes_words(use.limit);
 }
 
@@ -76,16 +68,16 @@ std::string trait_words(Trait trait, float value) {
       return bytes_words(number);
     case Trait::kMemoryGrowth:
     case Trait::kDescriptorGrowth:
-      return formatted("%+.0f%% a minute", 100.0 * number);
+      return formatted("{:+.0f}% a minute", 100.0 * number);
     case Trait::kDescriptors:
     case Trait::kThreads:
     case Trait::kFaults:
-      return formatted("%.0f", number);
+      return formatted("{:.0f}", number);
     case Trait::kProcessor:
     case Trait::kStall:
-      return formatted("%.0f%%", 100.0 * number);
+      return formatted("{:.0f}%", 100.0 * number);
     case Trait::kPace:
-      return formatted("%.1f", number);
+      return formatted("{:.1f}", number);
     default:
       return duration_words(static_cast<Nanoseconds>(std::min(number, 1e18)));
   }
@@ -95,8 +87,8 @@ std::string trait_words(Trait trait, float value) {
 
 std::string duration_words(Nanoseconds duration_ns) {
   const auto ms = static_cast<double>(duration_ns) / 1e6;
-  if (ms < 1000.0) return formatted(ms < 10.0 ? "%.2g ms" : "%.0f ms", ms);
-  return formatted(ms < 10'000.0 ? "%.1f s" : "%.0f s", ms / 1e3);
+  if (ms < 1000.0) return ms < 10.0 ? formatted("{:.2g} ms", ms) : formatted("{:.0f} ms", ms);
+  return formatted("{:.{}f} s", ms / 1e3, ms < 10'000.0 ? 1 : 0);
 }
 
 std::string resource_name(const Warning& warning) {
@@ -116,8 +108,8 @@ std::string forecast_words(const Warning& warning) {
   const std::string in_use = use_words(warning) + " in use";
   if (forecast.latest_s == 0.0F) return "has run out of " + resource_name(warning) + "; " + in_use;
   return "runs out of " + resource_name(warning) + " in " + interval_words(forecast) +
-         formatted(" (%.0f%%); ", 100.0 * Forecast::kConfidence) + in_use +
-         formatted(", a failure is %.0f%% likely", std::floor(100.0 * forecast.probability));
+         formatted(" ({:.0f}%); ", 100.0 * Forecast::kConfidence) + in_use +
+         formatted(", a failure is {:.0f}% likely", std::floor(100.0 * forecast.probability));
 }
 
 std::string difference_words(const Difference& difference) {

@@ -92,7 +92,6 @@ HoldStory join_excerpts(const std::vector<HoldExcerpt>& excerpts, const HoldQuer
       }
     }
     for (HoldRecord hold : excerpt->holds) {
-      // A node of an earlier release sends the holds of all namespaces.
       if (!query.visible.allow(hold.namespace_id, Access::kWatch)) continue;
       if (excerpt->is_copy && !is_end(hold.step)) {
         hold.step = HoldStep::kUnknown;

@@ -1,4 +1,4 @@
-node_history_lib = static_library('driftlock_node_history',
+node_history_sources = files(
   '../admin/answer_line.cpp',  # not `wiring`: it handles each row of a long answer
   'history_answers.cpp',
   'hold_book.cpp',
@@ -7,5 +7,4 @@ node_history_lib = static_library('driftlock_node_history',
   'hold_lines.cpp',
   'hold_record.cpp',
   'hold_story.cpp',
-  'trail_reader.cpp',
-  dependencies: [etcd_dep, predict_dep, hw_dep, json_dep, prometheus_dep])
+  'trail_reader.cpp')

@@ -1,8 +1,7 @@
 #include "src/node/lcore/dpdk_watch.hpp"
 
-#include <cstdio>
-
 #include "hw/os/socket_address.hpp"
+#include "src/base/formatted.hpp"
 
 namespace driftlock {
 namespace {
@@ -10,10 +9,8 @@ namespace {
 constexpr std::uint64_t kGatewayPatienceS = 5;
 
 std::string mac_text(const frame::MacAddress& mac) {
-  std::array<char, 18> text{};
-  std::snprintf(text.data(), text.size(), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
-                mac[3], mac[4], mac[5]);
-  return text.data();
+  return formatted("{:02x}:{:02x}:{:02x}:{:02x}:{:02x}:{:02x}", mac[0], mac[1], mac[2], mac[3],
+                   mac[4], mac[5]);
 }
 
 }  // namespace

@@ -25,6 +25,10 @@ void start_log(const Options::Log& options);
 // Sets the level (option log.level); false if it is unknown. Any control thread.
 [[nodiscard]] bool set_log_level(const std::string& level);
 
+// For a thread that has deadlines: from now on its lines are only queued, so a stalled reader of
+// the log cannot block it. A full queue drops its oldest lines, and later lines say how many.
+void log_in_background();
+
 void log_line(LogLevel level, std::string_view message, std::span<const LogField> fields);
 inline void log_line(LogLevel level, std::string_view message,
                      std::initializer_list<LogField> fields = {}) {

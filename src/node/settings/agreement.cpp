@@ -9,6 +9,7 @@
 
 #include "hw/client/key_file.hpp"
 #include "src/node/config/namespace_rules.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock {
 namespace {
@@ -17,8 +18,7 @@ std::string digest_text(const std::string& text) {
   std::array<unsigned char, crypto_generichash_BYTES_MIN> digest{};
   crypto_generichash(digest.data(), digest.size(),
                      reinterpret_cast<const unsigned char*>(text.data()), text.size(), nullptr, 0);
-  std::array<char, 2 * digest.size() + 1> hex{};
-  return sodium_bin2hex(hex.data(), hex.size(), digest.data(), digest.size());
+  return to_hex(digest);
 }
 
 // Writes where the right changes, so that equal rights give equal texts however they were stated.

@@ -1,5 +1,5 @@
 // Backup: all that a service needs after the loss of every node and of etcd. A plain value.
-// docs/backup.md has the file's layout.
+// docs/recover.md has the file's layout.
 #pragma once
 
 #include <map>

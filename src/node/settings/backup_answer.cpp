@@ -6,11 +6,11 @@
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/cluster_problems.hpp"
 #include "src/node/admin/whole_cluster.hpp"
-#include "src/node/etcd/etcd_json.hpp"
 #include "src/node/settings/backup.hpp"
 #include "src/node/settings/relocation.hpp"
 #include "src/node/state/kept_file_io.hpp"
 #include "src/node/state/state_file.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock {
 namespace {

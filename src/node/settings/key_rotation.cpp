@@ -37,9 +37,6 @@ Result<NodeAnswers> order_all(const SettingsView& view, json order) {
   NodeAnswers answers = gather(view, order, follow_rotation(view, order));
   for (const NodeAnswer& each : answers) {
     if (!each.ok()) return Error{each.failure()};
-    if (!each.answer.contains("old_epoch"))
-      return Error{"node " + std::to_string(each.node) +
-                   " would refuse the new tickets: upgrade it first"};
   }
   return answers;
 }

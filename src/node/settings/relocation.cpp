@@ -13,6 +13,8 @@
 #include "hw/os/errno_error.hpp"
 #include "hw/os/socket_address.hpp"
 #include "hw/tls/certificates.hpp"
+#include "src/base/text_lists.hpp"
+#include "src/wire/byte_text.hpp"
 
 namespace driftlock {
 namespace {
@@ -69,7 +71,7 @@ Result<std::set<std::string>> machines_of(const Backup& backup) {
       });
     }
     if (cluster.coordinator != "etcd") continue;
-    for (const std::string& url : split_at_commas(cluster.etcd_endpoints))
+    for (const std::string& url : split(cluster.etcd_endpoints, ','))
       machines.insert(url.substr(url.rfind('@') + 1));  // without a password
   }
   std::erase_if(machines, [&backup](const std::string& each) {
@@ -106,9 +108,7 @@ AuthoritySeed secret_of_copy(const std::string& original) {
 }
 
 std::string cluster_key_of_copy(const std::string& original) {
-  const AuthoritySeed key = secret_of_copy(original);
-  std::array<char, 2 * sizeof(key) + 1> digits{};
-  return std::string(sodium_bin2hex(digits.data(), digits.size(), key.data(), key.size())) + "\n";
+  return to_hex(secret_of_copy(original)) + "\n";
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/socket_address.hpp"
 #include "src/base/printable.hpp"
+#include "src/base/text_lists.hpp"
 #include "src/node/admin/cluster_answers.hpp"
 
 namespace driftlock {
@@ -56,7 +57,7 @@ Result<std::uint64_t> find_key(const Tenants& tenants, const std::string& word) 
 
 Result<std::string> numbers_of_namespaces(const Tenants& tenants, const std::string& list) {
   std::string numbers;
-  for (std::string part : split_at_commas(list)) {
+  for (std::string part : split(list, ',')) {
     if (!part.empty() && std::isalpha(static_cast<unsigned char>(part.front())) != 0) {
       const std::optional<std::uint16_t> id = tenants.find_namespace(part);
       if (!id) return Error{"no namespace is named " + part + ": see `driftlock namespace list`"};

@@ -266,7 +266,7 @@ Status Life::record_horizon(const LeaseHorizon& horizon, Nanoseconds written_tai
                ended);
 }
 
-// The first version reads only the first four words, so those cover the longer leases too.
+// `horizon_tai_ns` covers the longer leases too.
 Status Life::write(const LeaseHorizon& horizon, const Written& written, bool ended,
                    Duration unrecorded) {
   const bool is_outdated = may_be_outdated_;  // first, because remember() clears it last
@@ -288,9 +288,7 @@ Status Life::write(const LeaseHorizon& horizon, const Written& written, bool end
   text += " serial " + std::to_string(++serial_);
   if (locked_at_ns_ != 0) text += " locked " + std::to_string(locked_at_ns_);
   if (unrecorded != Duration::zero()) text += " owed " + std::to_string(unrecorded.count());
-  // Earlier versions do not read `owed`.
-  const bool owes_wait = unrecorded != Duration::zero() && !why_unknown_.empty();
-  if (doubted_ || owes_wait || (doubted_until_joined_ && map_version == 0)) text += " doubted 1";
+  if (doubted_ || (doubted_until_joined_ && map_version == 0)) text += " doubted 1";
   text += " tokens " + std::to_string(tokens_end());
   if (is_outdated) text += " outdated 1";
   if (ended) text += " ended 1";

@@ -1,4 +1,4 @@
-node_state_lib = static_library('driftlock_node_state',
+node_state_sources = files(
   'former_peers.cpp',
   'kept_file_io.cpp',
   'kept_seal.cpp',
@@ -8,6 +8,4 @@ node_state_lib = static_library('driftlock_node_state',
   'life.cpp',
   'past.cpp',
   'roster_file.cpp',
-  'state_file.cpp',
-  dependencies: [cluster_dep, hw_client_dep],
-  override_options: wiring)
+  'state_file.cpp')

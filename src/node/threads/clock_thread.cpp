@@ -7,7 +7,6 @@
 #include "hw/clock/system_clock_source.hpp"
 #include "hw/clock/vmclock_source.hpp"
 #include "hw/os/tick_counter.hpp"
-#include "src/node/log/background_log.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -130,7 +129,7 @@ void ClockThread::start() {
   has_started_ = true;
   thread_ = std::jthread([this](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "clock");
-    BackgroundLog background_log;
+    log_in_background();
     run(stopping);
   });
 }

@@ -4,14 +4,14 @@
 
 #include <algorithm>
 
-#include "src/node/log/background_log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 
 void ClusterThread::start() {
   thread_ = std::thread([this] {
     pthread_setname_np(pthread_self(), "cluster");
-    BackgroundLog background_log;
+    log_in_background();
     do {
       take_commands();
       turn();

@@ -13,7 +13,6 @@
 
 #include "hw/client/key_file.hpp"
 #include "hw/os/tick_counter.hpp"
-#include "src/node/log/background_log.hpp"
 #include "src/node/log/log.hpp"
 #include "src/node/state/keys.hpp"
 
@@ -129,7 +128,7 @@ GossipThread::~GossipThread() {
 void GossipThread::start() {
   thread_ = std::jthread([this](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), "gossip");
-    BackgroundLog background_log;
+    log_in_background();
     run(stopping);
   });
 }

@@ -1,4 +1,4 @@
-node_threads_lib = static_library('driftlock_node_threads',
+node_threads_sources = files(
   'clock_sources.cpp',
   'clock_thread.cpp',
   'cluster_setup.cpp',
@@ -12,6 +12,4 @@ node_threads_lib = static_library('driftlock_node_threads',
   'peer_desk.cpp',
   'predictor_thread.cpp',
   'rehearsal_source.cpp',
-  'sample_recorder.cpp',
-  findings_loop_sources,
-  dependencies: [etcd_dep, predict_dep, hw_dep, bpf_dep])
+  'sample_recorder.cpp')

@@ -10,7 +10,7 @@
 #include <mutex>
 #include <thread>
 
-#include "src/node/log/background_log.hpp"
+#include "src/node/log/log.hpp"
 
 namespace driftlock {
 
@@ -18,7 +18,7 @@ namespace driftlock {
                                          std::function<void()> work) {
   return std::jthread([name, pause, work = std::move(work)](const std::stop_token& stopping) {
     pthread_setname_np(pthread_self(), name);
-    BackgroundLog background_log;
+    log_in_background();
     std::mutex mutex;
     std::condition_variable_any never;
     for (std::unique_lock lock(mutex); !stopping.stop_requested();) {

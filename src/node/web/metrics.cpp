@@ -358,9 +358,6 @@ void write_predictor(MetricWriter& out, const PredictorSummary& summary) {
   for (std::size_t cause = 0; cause < summary.causes.size(); ++cause) {
     out.value(summary.causes[cause], {{"cause", to_string(static_cast<Feature>(cause))}});
   }
-  // Causes that earlier versions had: queries that name them still find a series.
-  for (const char* cause : {"wait", "transit", "failures", "access", "clock", "behaviour"})
-    out.value(0, {{"cause", cause}});
   out.gauge("driftlock_self_suspect",
             "1 if so many clients are suspect that the node suspects "
             "itself.",

@@ -14,14 +14,6 @@
 
 namespace driftlock {
 
-struct PageFile {
-  std::string_view path;  // "/page/page.js"
-  std::string_view content_type;
-  std::string_view bytes;
-};
-// Null if there is no such file.
-[[nodiscard]] const PageFile* find_page_file(std::string_view path);
-
 inline constexpr std::string_view kNamesAreHidden =
     "`driftlock status --page` shows the names; here metrics.show_locks = false";
 

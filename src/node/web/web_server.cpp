@@ -8,6 +8,7 @@
 #include "hw/http/http_server.hpp"
 #include "src/node/admin/health.hpp"
 #include "src/node/web/metrics.hpp"
+#include "src/node/web/page_files.hpp"
 #include "src/node/web/status_page.hpp"
 
 namespace driftlock {

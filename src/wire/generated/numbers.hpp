@@ -76,7 +76,6 @@ enum class Kind : std::uint8_t {
 enum class Op : std::uint8_t {
   // in a push with the status `revoked`: a HoldNotice
   kNone = 0,
-  kNotice = 0,
   // begins a session. OpenRequest, OpenReply
   kOpen = 1,
   // extends the session's lease, and so all its holds. RenewRequest, RenewReply
@@ -108,7 +107,6 @@ enum class Op : std::uint8_t {
   // keeps an early grant that is in use. KeepRequest, GrantReply. Pushed: an early grant, in a
   // GrantReply
   kAdvance = 14,
-  kKeep = 14,
   // gives an unused early grant back. GiveBackRequest. Pushed: a HoldNotice that asks for it
   kRecall = 15,
   // tells what the probe at a client's host has seen of a session. ProbeReport
@@ -233,7 +231,8 @@ inline constexpr std::uint8_t kWithPass = 1U << 4;
 // with `encrypted`: the client can use AES-128-GCM
 inline constexpr std::uint8_t kOffersAesGcm = 1U << 5;
 
-// What a node offers to a session.
+// What a node offers to a session. Every node offers 0 to 2, 5 to 8, 12 and 13, and a client may
+// refuse a node that does not.
 // the node accepts the flag `own_hold`
 inline constexpr std::uint32_t kSeparateHolds = 1U << 0;
 // the node stores descriptions, and lists holders and waiters in the answer to a query
@@ -317,15 +316,13 @@ inline constexpr std::uint8_t kInRuns = 1U << 1;
 // list only this session's holds, in slots that are not moving
 inline constexpr std::uint8_t kOfThisSession = 1U << 0;
 
-// Why a node cannot store a change.
+// Why a node cannot store a change. The number 3 is reserved.
 enum class Obstacle : std::uint8_t {
   kNone = 0,
   // its state directory cannot be written
   kDisk = 1,
   // etcd does not answer, or refuses
   kEtcd = 2,
-  // the cluster has a node of a release without kept locks
-  kOlderNode = 3,
 };
 
 // What claim a client has on a lock.

@@ -301,7 +301,7 @@ struct [[gnu::packed, gnu::may_alias]] WitnessRecord {
 };
 static_assert(sizeof(WitnessRecord) == 96);
 
-// The second and third record of a report about a living client. Earlier nodes ignore both.
+// The second and third record of a report about a living client.
 struct [[gnu::packed, gnu::may_alias]] UsageRecord {
   Op op = Op::kWitness;
   std::array<std::uint8_t, 1> reserved_1{};

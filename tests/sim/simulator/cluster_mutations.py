@@ -117,7 +117,7 @@ CLUSTER_MUTATIONS = [
         ("src/client/session/session_core.cpp", "  if (holds_by_lease() && is_same_node)",
          "  if (!MUTANT && holds_by_lease() && is_same_node)")]),
     ("tokens-without-lanes", "every move costs the range of an epoch, even ahead of the clock", [
-        ("src/cluster/member/token_floor.cpp", "uses_ranges = ranges_are_past ||", "uses_ranges = MUTANT || ranges_are_past ||")]),
+        ("src/cluster/member/token_floor.cpp", "if ((ranges_are_past ||", "if ((MUTANT || ranges_are_past ||")]),
     ("lanes-of-all-slots", "an owner uses the lanes of other owners", [
         ("src/lock/failover/tokens.cpp", "  lanes_ = lanes;", "  lanes_ = MUTANT && lanes.any() ? lanes | ~lanes : lanes;")]),
     ("gap-without-majority", "a node skips epochs without having heard a majority", [

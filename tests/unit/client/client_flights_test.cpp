@@ -63,7 +63,6 @@ TEST_F(DueFlights, IncludeOneThatIsHurriedAndNoneThatHasEnded) {
 TEST_F(DueFlights, FillAllRequestSlotsButWaitOnlyInTheFirst) {
   for (const std::size_t count : {64, 65, 128, 255}) {
     flights.begin(count);
-    flights.set_parking(true);
     Operation attempt;
     attempt.op = wire::Op::kAcquire;
     Operation wait = attempt;

@@ -50,10 +50,9 @@ class HandOverTest : public ::testing::Test {
   // As it goes over the wire, unless it is lost.
   std::optional<TableMessage> carry(const TableMessage& message, double loss) {
     if (std::uniform_real_distribution<double>(0, 1)(random_) < loss) return std::nullopt;
-    const auto bytes = encode(message, now(), kKey);
-    EXPECT_FALSE(decode_table_message(bytes, message.from, kKey));
-    EXPECT_FALSE(decode_table_message(bytes, message.to, SecretKey{}));
-    auto arrived = decode_table_message(bytes, message.to, kKey);
+    const auto bytes = write(message, now());
+    EXPECT_FALSE(read_table_message(bytes, message.from));
+    auto arrived = read_table_message(bytes, message.to);
     EXPECT_TRUE(arrived);
     return arrived;
   }

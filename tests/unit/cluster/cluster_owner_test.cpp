@@ -362,7 +362,7 @@ TEST_P(PutBackStorm, EpochsRise) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, PutBackStorm, ::testing::Range(1, 13));
 
-// What a node of 80076e9 has written, and how it talks: no identity, no epochs.
+// What a node of 80076e9 has written: no identity.
 class EarlierVersion : public LateSwap {
  protected:
   EarlierVersion() {
@@ -388,22 +388,6 @@ TEST_F(EarlierVersion, ANodeThatHasNoIdentityIsSucceeded) {
   EXPECT_GT(member(1).self().incarnation, 7U);
   EXPECT_GT(member(1).map().slots[kSlot].epoch, 9U);
   EXPECT_TRUE(serves(1));
-}
-
-TEST_F(EarlierVersion, APeerThatTellsNoEpochIsHeard) {
-  run(3 * kSecond);
-  const std::uint32_t known = member(2).highest_epoch();
-  PeerMessage asks;
-  asks.from = 1;
-  asks.to = 2;
-  asks.incarnation = member(1).self().incarnation;
-  asks.map_version = member(2).map().version;
-  asks.lease_end_tai_ns = now_ns_ + 10 * kMillisecond;
-  member(2).received(asks);
-  PeerMessage promise;
-  ASSERT_TRUE(member(2).next_message(promise));
-  EXPECT_EQ(promise.op, PeerOp::kPromise);
-  EXPECT_EQ(member(2).highest_epoch(), known);
 }
 
 }  // namespace cluster_owner_test

@@ -24,7 +24,8 @@ Nanoseconds ms_of(Nanoseconds tai_ns) {
 class OwnershipLeaseTest : public ::testing::Test {
  protected:
   OwnershipLeaseTest() {
-    peers_[2].record = {.id = 2, .name = "n2", .lease_end_tai_ns = kNever, .start = 1};
+    peers_[2].record = {
+        .id = 2, .name = "n2", .lease_end_tai_ns = kNever, .start = 1, .tokens_end = 1};
     lease_.resume();
     renew(0, 0);
   }

@@ -45,8 +45,7 @@ TEST_F(Peers, ADatagramIsGoodOnceAndInAnyOrder) {
       EXPECT_EQ(admit(receiver, second), expected);
       EXPECT_EQ(admit(receiver, first), expected);
     }
-    EXPECT_NE(cluster::decode_peer_message(first, 2, kKey).has_value(), encrypts)
-        << "by the first release";
+    EXPECT_NE(verify_datagram(kKey, first), encrypts);
   }
 }
 
@@ -63,11 +62,6 @@ TEST_F(Peers, ADatagramEndsWithEitherIncarnation) {
   }
 }
 
-TEST_F(Peers, WhatWasRecordedBeforeAnUpgradeIsNoGoodAfterIt) {
-  auto recorded = cluster::encode(kReport, now(), kKey);
-  EXPECT_EQ(PeerChannel(world_.member(1), {kKey}, false).admit(recorded, now()), Arrival::kUnbound);
-}
-
 TEST_F(Peers, TheRecordIsWrittenOftenOnlyWhilePromisesFail) {
   const auto renewals_in = [this](Nanoseconds duration_ns) {
     const std::uint64_t before = world_.member(0).counters().renewals;
@@ -82,7 +76,7 @@ TEST_F(Peers, TheRecordIsWrittenOftenOnlyWhilePromisesFail) {
   EXPECT_EQ(world_.member(0).counters().lapses, 0U);
 }
 
-TEST(NodeRecord, EarlierVersionsReadTheStandingAsTheLease) {
+TEST(NodeRecord, StoresTheEndOfItsStanding) {
   const cluster::NodeRecord record{
       .id = 3, .name = "n", .lease_end_tai_ns = 100, .standing_ns = 20, .start = 9, .keys = {7, 8}};
   const std::string bytes = cluster::encode(record);
@@ -93,8 +87,7 @@ TEST(NodeRecord, EarlierVersionsReadTheStandingAsTheLease) {
 
 TEST(NodeRecord, SaysWhetherItsNodeSealsKeptLocks) {
   for (const bool seals : {false, true}) {
-    const cluster::NodeRecord record{
-        .id = 3, .name = "n", .keeps_locks = true, .seals_kept = seals};
+    const cluster::NodeRecord record{.id = 3, .name = "n", .seals_kept = seals};
     EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value(), record);
   }
 }
@@ -110,8 +103,7 @@ TEST(SlotMap, StaysSealed) {
 }
 
 TEST(NodeRecord, OfFormat13HasNoRoster) {
-  cluster::NodeRecord record{
-      .id = 3, .name = "n", .keeps_locks = true, .written_ns = 1, .tokens_end = 2};
+  cluster::NodeRecord record{.id = 3, .name = "n", .written_ns = 1, .tokens_end = 2};
   const std::string format_13 =
       "n more=0000000000000000000000000000000000000001"
       "0100000000000000000000000000000000000000000000000200000000000000";
@@ -126,15 +118,50 @@ TEST(NodeRecord, OfFormat13HasNoRoster) {
 }
 
 TEST(NodeRecord, OfFormat4HasNoMajority) {
-  cluster::NodeRecord record{.id = 3, .name = "n", .start = 9, .keys = {7}};
-  const std::string format_4 =
+  const std::string name =
       "n more=00000000000000000900000000000000"
       "0107000000";
-  ASSERT_EQ(cluster::encode(record).substr(8, format_4.size()), format_4);
-  EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value().majority, 0);
-  record.majority = 2;
-  EXPECT_EQ(cluster::encode(record).substr(8, format_4.size() + 4), format_4 + "0200");
-  EXPECT_EQ(cluster::decode_node_record(cluster::encode(record)).value(), record);
+  const cluster::NodeRecord record{.id = 3, .name = "n", .start = 9, .keys = {7}};
+  EXPECT_EQ(cluster::decode_node_record(with_stored_name(record, name)).value(), record);
+  EXPECT_TRUE(record.is_too_old());
+}
+
+// Node 2 runs, and its records are those of a release before 0.2.0.
+class TooOld : public ::testing::Test {
+ protected:
+  TooOld() {
+    world_.node(2).writes_old_records = true;
+    world_.node(2).running = false;
+  }
+
+  ClusterWorld world_{3};
+};
+
+TEST_F(TooOld, ANodeNamesItAndJoinsOnlyAfterItHasStopped) {
+  world_.node(0).running = world_.node(1).running = false;
+  world_.start(2);
+  world_.run(3 * kSecond);
+  world_.start(0);
+  EXPECT_FALSE(world_.run(10 * kSecond, [&] { return world_.member(0).is_member(); }));
+  EXPECT_TRUE(world_.member(0).trouble().contains("node 3 is too old: machine 2"));
+  world_.node(2).running = false;
+  EXPECT_TRUE(world_.run(20 * kSecond, [&] { return world_.served(0) == kSlotCount; }));
+}
+
+TEST_F(TooOld, OneThatJoinsLaterGetsNoSlotsAndStopsNobody) {
+  world_.run(3 * kSecond);
+  world_.start(2);
+  EXPECT_FALSE(world_.run(5 * kSecond, [&] { return world_.served_by_all() != kSlotCount; }));
+  ASSERT_TRUE(world_.member(2).is_member());
+  EXPECT_EQ(world_.served(2), 0U);
+}
+
+TEST_F(TooOld, NobodyServesBesideItWithoutTheCoordinator) {
+  world_.run(3 * kSecond);
+  world_.start(2);
+  world_.run(3 * kSecond);
+  world_.store_up = false;
+  EXPECT_TRUE(world_.run(3 * kSecond, [&] { return world_.served_by_all() == 0; }));
 }
 
 // A report, and then a second in which questions to clients go out or not, and are answered or not.

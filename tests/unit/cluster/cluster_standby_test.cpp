@@ -267,32 +267,6 @@ TEST_F(Rosters, ALongBacklogGetsThroughLosses) {
   EXPECT_EQ(windows_[0].sessions, kSessions);
 }
 
-TEST(RosterUpdate, OfAnEarlierReleaseListsABusySessionWithAllNamespaces) {
-  RosterUpdate update;
-  update.from = 1;
-  update.to = 2;
-  update.entries.push_back({0, {.lease = {.any_lock = true}, .locks = {}, .namespaces = {5}}});
-  std::vector<std::uint8_t> datagram = write(update, {});
-  const auto entry = [&] { return read_roster_update(datagram, 2).value().entries.at(0).second; };
-  EXPECT_EQ(entry().namespaces, std::vector<std::uint16_t>{5});
-  const auto scope = datagram.begin() + sizeof(wire::Header) + sizeof(wire::RosterHead) +
-                     sizeof(wire::RosterEntryHead);
-  std::fill_n(scope, 4, 0);
-  EXPECT_TRUE(entry().lease.any_lock && entry().namespaces.empty());
-}
-
-TEST(RosterUpdate, OfAnEarlierReleaseHasNoMapVersion) {
-  RosterUpdate update;
-  update.from = 1;
-  update.to = 2;
-  update.map_version = 7;
-  std::vector<std::uint8_t> datagram = write(update, {});
-  EXPECT_EQ(read_roster_update(datagram, 2).value().map_version, 7U);
-  std::fill_n(datagram.begin() + sizeof(wire::Header) + sizeof(wire::RosterHead),
-              sizeof(update.map_version), 0);
-  EXPECT_EQ(read_roster_update(datagram, 2).value().map_version, 0U);
-}
-
 // The first part of one round is lost; that of the next leaves out an entry that has changed again.
 TEST_F(Rosters, PartsOfTwoRoundsMakeNoCopy) {
   Standby standby(world_.member(1));

@@ -169,15 +169,6 @@ TEST_F(TwoFailures, ARosterThatHasFollowedTheSecondFailureDoesNotCount) {
   EXPECT_EQ(fail_second(), nullptr);
 }
 
-TEST_F(TwoFailures, TheRosterOfAnEarlierReleaseDoesNotCount) {
-  fail_first();
-  passes_ = [](RosterUpdate& update) {
-    update.map_version = 0;
-    return true;
-  };
-  EXPECT_EQ(fail_second(), nullptr);
-}
-
 TEST_F(TwoFailures, AReceiverThatHasNotListedASlotLeavesItToTheGiversRoster) {
   hand_over(0, first_session_);
   const ReclaimWindow* window = fail_second();

@@ -5,6 +5,7 @@
 
 #include "src/cluster/duties.hpp"
 #include "src/cluster/placement.hpp"
+#include "src/cluster/records/bytes.hpp"
 #include "src/cluster/records/node_record.hpp"
 #include "src/cluster/records/peer_message.hpp"
 
@@ -149,18 +150,19 @@ TEST(NodeRecord, ARecordKeepsItsLayoutWithAndWithoutIpv6) {
   record.id = 3;
   record.name = "c";
   const std::string first = encode(record);
-  ASSERT_EQ(first.substr(0, 9), std::string("DLN2\3\0\1\0c", 9));
+  ASSERT_EQ(first.substr(0, 6), std::string("DLN2\3\0", 6));
+  const std::string name = Reader(std::string_view(first).substr(6)).text();
+  ASSERT_TRUE(name.starts_with("c more=")) << name;
   record.ipv6 = {0xFD, 1};
   record.gossip_ipv6 = {0xFD, 2};
   std::string later = encode(record);
-  EXPECT_TRUE(later.ends_with(first.substr(9)));
+  EXPECT_TRUE(later.ends_with(first.substr(8 + name.size())));
   EXPECT_EQ(decode_node_record(later).value(), record);
   later[later.find("fd02")] = 'x';
   EXPECT_FALSE(decode_node_record(later).ok());
 }
 
-TEST(PeerMessage, IsForOneNodeUnderOneKey) {
-  const SecretKey key{{1, 2, 3, 4}};
+TEST(PeerMessage, IsForOneNode) {
   PeerMessage message;
   message.from = 2;
   message.to = 5;
@@ -168,14 +170,9 @@ TEST(PeerMessage, IsForOneNodeUnderOneKey) {
   message.lease_end_tai_ns = 1234;
   ClockReading now;
   now.tai = Interval::around(1000, 10);
-  auto bytes = encode(message, now, key);
-  const auto again = decode_peer_message(bytes, 5, key);
-  ASSERT_TRUE(again.has_value());
-  EXPECT_EQ(again->lease_end_tai_ns, 1234);
-  EXPECT_FALSE(decode_peer_message(bytes, 4, key).has_value());
-  EXPECT_FALSE(decode_peer_message(bytes, 5, SecretKey{{1, 2, 3, 5}}).has_value());
-  ++bytes[60];
-  EXPECT_FALSE(decode_peer_message(bytes, 5, key).has_value());
+  const auto bytes = write(message, now);
+  EXPECT_EQ(read_peer_message(bytes, 5).value().lease_end_tai_ns, 1234);
+  EXPECT_FALSE(read_peer_message(bytes, 4).has_value());
 }
 
 }  // namespace cluster_values_test

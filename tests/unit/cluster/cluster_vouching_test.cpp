@@ -130,15 +130,6 @@ TEST(WithoutCoordinator, AMinorityLapses) {
   EXPECT_TRUE(world.run(3 * kSecond, [&] { return world.served_by_all() == 0; }));
 }
 
-TEST(WithoutCoordinator, AnEarlierReleaseNeverVouches) {
-  ClusterWorld world(2);
-  world.node(1).knows_vouching = false;
-  world.run(3 * kSecond);
-  world.store_up = false;
-  ASSERT_TRUE(keeps_serving_all(world, kSecond));
-  EXPECT_TRUE(world.run(2 * kSecond, [&] { return world.served_by_all() == 0; }));
-}
-
 // Nodes 0 and 1 serve without the coordinator, under long leases. Node 2 was dead when they lost
 // it, so they do not ask that one for promises.
 class Outsider : public ::testing::Test {

@@ -10,11 +10,20 @@
 #include <vector>
 
 #include "src/cluster/member/member.hpp"
+#include "src/cluster/records/bytes.hpp"
 #include "tests/support/memory_store.hpp"
 
 namespace driftlock::test {
 
 using namespace driftlock::cluster;
+
+// The record as it is stored, with `name` in place of its name and the fields that follow that.
+inline std::string with_stored_name(const NodeRecord& record, const std::string& name) {
+  constexpr std::size_t kNameAt = 6;
+  std::string bytes = encode(record);
+  const std::size_t length = Reader(std::string_view(bytes).substr(kNameAt)).text().size();
+  return bytes.replace(kNameAt, 2 + length, Writer().text(name).take());
+}
 
 class ClusterWorld {
  public:
@@ -32,7 +41,7 @@ class ClusterWorld {
     bool reaches_peers = true;
     bool uses_other_store = false;
     bool has_lost_clock = false;
-    bool knows_vouching = true;      // false: its messages are those of an earlier release
+    bool writes_old_records = false;
     Nanoseconds clock_error_ns = 0;  // within half_width
     Nanoseconds doubt_ns = 0;        // on top of every node's half width
     std::uint32_t incarnation = 0;
@@ -306,6 +315,12 @@ class ClusterWorld {
     member.tenure().vouching().know_disk_horizon(node.disk_ns);
     CoordinatorRequest request;
     while (member.next_request(request)) {
+      for (KeyValue& put : request.puts) {
+        Result<NodeRecord> record = decode_node_record(node.writes_old_records ? put.value : "");
+        if (!record.ok()) continue;
+        record->tokens_end = 0;
+        put.value = encode(record.value());
+      }
       requests_.push_back(
           {now_ns + some(store_delay_ns), index, node.incarnation, request, node.uses_other_store});
     }
@@ -315,11 +330,6 @@ class ClusterWorld {
       ++messages_sent;
       if (!address || chance(peer_loss)) continue;
       if (address->ipv4 >= nodes_.size()) continue;  // a node of another service
-      if (!node.knows_vouching) {
-        message.vouches = false;
-        message.vouched = {};
-        message.renewed_at_ns = 0;
-      }
       messages_.push_back(
           {now_ns + some(kMillisecond), index, address->ipv4, message, stamp_of(node)});
     }

@@ -33,7 +33,7 @@ TEST(KeptFormats, ARecordOfTheFirstVersionOpens) {
   EXPECT_TRUE(decode_stored_hold(kRecord + "a later field").ok());
 }
 
-TEST(KeptFormats, ToTheFirstVersionAResumableHoldIsKeptForItsTimeToResume) {
+TEST(KeptFormats, AResumableHoldIsStoredWithAFalseEnd) {
   StoredHold hold = decode_stored_hold(kRecord).value();
   hold.resume_ns = 9;
   hold.highest_epoch = 3;

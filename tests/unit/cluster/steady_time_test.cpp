@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "src/cluster/deadlines.hpp"
+#include "tests/unit/cluster/cluster_world.hpp"
 
 namespace driftlock::cluster {
 namespace steady_time_test {
@@ -17,7 +18,7 @@ struct Machine {
     return time.read({tai, 0, ClockState::kSync, 0, set_s * kSecond}, true_s * kSecond).tai.latest;
   }
   [[nodiscard]] NodeRecord write(Nanoseconds end_ns) const {
-    const NodeRecord own{.id = 1, .name = "n", .lease_end_tai_ns = end_ns, .keeps_locks = true};
+    const NodeRecord own{.id = 1, .name = "n", .lease_end_tai_ns = end_ns};
     return decode_node_record(encode(as_written(own, time))).value();
   }
 };
@@ -57,19 +58,16 @@ TEST(SteadyTime, AnArrivalIsDatedWhileTheClockIsLost) {
 }
 
 TEST(SteadyTime, ARecordOfFormat9CountsByTheTimeOfDay) {
-  const NodeRecord old{.id = 1,
-                       .name = "n",
-                       .lease_end_tai_ns = 2 * kBeginNs,
-                       .start = 9,
-                       .majority = 2,
-                       .keeps_locks = true};
+  const NodeRecord old{
+      .id = 1, .name = "n", .lease_end_tai_ns = 2 * kBeginNs, .start = 9, .majority = 2};
   const std::string name =
       "n more=00000000000000000900000000000000"
       "00020001";
-  ASSERT_EQ(encode(old).substr(8, name.size() + 1), name + '\0');
   Machine reader;
   const Nanoseconds now_ns = reader.read(0, 0);
-  EXPECT_EQ(as_read(decode_node_record(encode(old)).value(), now_ns, reader.time), old);
+  EXPECT_EQ(
+      as_read(decode_node_record(test::with_stored_name(old, name)).value(), now_ns, reader.time),
+      old);
 }
 
 TEST(SteadyTime, ALateStatementIsNoNewerThanTheMarkThatItRepeats) {

@@ -17,7 +17,7 @@ class TokenFloorTest : public testing::Test {
     now.tai = {now_ns, now_ns};
     SlotMap next = map_;
     next.slots[0].epoch = epoch;
-    next.first_token = floor_.first_token_for(next, map_, peers_, ClockNow(now));
+    next.first_token = floor_.first_token_for(next, map_, ClockNow(now));
     map_ = next;
     floor_.follow(map_, {now_ns});
     return map_.first_token;
@@ -25,7 +25,6 @@ class TokenFloorTest : public testing::Test {
 
   TokenFloor floor_{Incarnation{}};
   SlotMap map_;
-  Peers peers_;
 };
 
 TEST_F(TokenFloorTest, ARangeInThePastIsUsedAsItIs) {
@@ -76,11 +75,6 @@ TEST_F(TokenFloorTest, TheFormerOwnersRecordCounts) {
   former.tokens_end = kClock + 20 * kSecond;
   floor_.outlast(former, {kNowNs});
   EXPECT_EQ(move(kToday + 6), former.tokens_end);
-}
-
-TEST_F(TokenFloorTest, AnEarlierReleaseGetsNoLanes) {
-  peers_[2].record.id = 2;
-  EXPECT_EQ(move(kToday + 5), 0U);
 }
 
 }  // namespace

@@ -70,7 +70,7 @@ class EngineKept : public EngineFixture {
 TEST_F(EngineKept, ATimeThatPassesWhileTheStoreIsSlowNeedsNoStore) {
   EXPECT_EQ(ask(Op::kKeepFor, 5 * kMillisecond).status, Status::kNotStored);
   pass(50 * kMillisecond);
-  node_->kept().set_obstacle(wire::Obstacle::kOlderNode);
+  node_->kept().set_obstacle(wire::Obstacle::kEtcd);
   EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kNotStored);
   node_->kept().set_obstacle(wire::Obstacle::kNone);
   EXPECT_EQ(ask(Op::kKeepFor, 1).status, Status::kOk);

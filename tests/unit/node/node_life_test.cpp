@@ -87,16 +87,6 @@ TEST_F(LifeTest, TheLongerLeasesOfSomeSlotsOutliveACrash) {
   EXPECT_EQ((*life)->leases_before(), horizon);
 }
 
-// Release 0.1.0 reads no further.
-TEST_F(LifeTest, TheFirstFourWordsCoverEveryLease) {
-  LeaseHorizon horizon(1000);
-  horizon.raise(17, 5000);
-  ASSERT_TRUE(Life::begin(directory_).value()->record_horizon(horizon, 900).ok());
-  std::string line;
-  std::getline(std::ifstream(directory_ + "/life"), line);
-  EXPECT_TRUE(line.starts_with("epoch 1 horizon_tai_ns 5000 ")) << line;
-}
-
 TEST_F(LifeTest, AStateDirectoryOfFormat12KeepsItsHorizons) {
   std::filesystem::create_directories(directory_);
   std::ofstream(directory_ + "/life")

@@ -37,10 +37,8 @@ TEST(Options, EveryRowIsInASectionAndHasAUniqueNameAndHelp) {
   for (const OptionRow& row : option_rows()) {
     EXPECT_EQ(std::count(names.begin(), names.end(), row.name), 0) << row.name;
     names.push_back(row.name);
-    const bool is_hidden = row.name == "predict.term_min_ms" || row.name == "predict.term_max_ms";
-    EXPECT_EQ(row.help == nullptr || *row.help == 0, is_hidden) << row.name;
-    EXPECT_EQ(help.find("\n  " + std::string(row.name) + " = ") == std::string::npos, is_hidden)
-        << row.name;
+    EXPECT_STRNE(row.help, "") << row.name;
+    EXPECT_TRUE(help.contains("\n  " + std::string(row.name) + " = ")) << row.name;
     EXPECT_FALSE(allowed_text(row).empty()) << row.name;
     const auto sections = option_sections();
     EXPECT_TRUE(std::any_of(sections.begin(), sections.end(), [&](const auto& section) {

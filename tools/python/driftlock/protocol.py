@@ -38,7 +38,8 @@ ENCRYPTED = 1 << 3
 WITH_PASS = 1 << 4
 OFFERS_AES_GCM = 1 << 5
 
-# What a node offers to a session.
+# What a node offers to a session. Every node offers 0 to 2, 5 to 8, 12 and 13, and a client may refuse a node that does
+# not.
 SEPARATE_HOLDS = 1 << 0
 NAMES_CLIENTS = 1 << 1
 PACKS_GROUPS = 1 << 2
@@ -99,7 +100,6 @@ class Kind(enum.IntEnum):
 class Op(enum.IntEnum):
     """The operation of a record."""
     NONE = 0
-    NOTICE = 0
     OPEN = 1
     RENEW = 2
     ACQUIRE = 3
@@ -114,7 +114,6 @@ class Op(enum.IntEnum):
     MORE = 12
     ASK_RENEWAL = 13
     ADVANCE = 14
-    KEEP = 14
     RECALL = 15
     PROBE_REPORT = 16
     SLOT_MAP = 17
@@ -176,11 +175,10 @@ class Status(enum.IntEnum):
 
 
 class Obstacle(enum.IntEnum):
-    """Why a node cannot store a change."""
+    """Why a node cannot store a change. The number 3 is reserved."""
     NONE = 0
     DISK = 1
     ETCD = 2
-    OLDER_NODE = 3
     UNKNOWN = 255
 
     @classmethod

@@ -162,10 +162,10 @@ MaskResult check_mask(const Mask& mask, const TimeError& error) {
   check_limit(result, "high-passed dTE", error.dynamic_high, mask.dynamic_high);
   check_limit(result, "low-passed max|TE|", error.max_abs_low, mask.max_abs_low);
   for (const Deviations& at : mask.low_pass ? error.wander_low : error.wander) {
-    check_limit(result, formatted("MTIE(%.4g s)", at.tau_s), at.mtie_s * 1e9,
+    check_limit(result, formatted("MTIE({:.4g} s)", at.tau_s), at.mtie_s * 1e9,
                 limit_at(mask.mtie, at.tau_s));
     if (at.tau_s * kTausForTdev > error.span_s) continue;
-    check_limit(result, formatted("TDEV(%.4g s)", at.tau_s), at.tdev_s * 1e9,
+    check_limit(result, formatted("TDEV({:.4g} s)", at.tau_s), at.tdev_s * 1e9,
                 limit_at(mask.tdev, at.tau_s));
   }
   return result;

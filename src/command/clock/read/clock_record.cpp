@@ -33,9 +33,9 @@ Status settle_unit(ClockRecord& record, const SeriesOptions& options) {
   } else if (const auto given = unit_of_input(options.input)) {
     if (record.unit && std::string_view(given->name) != record.unit->name && options.scale == 1.0) {
       return Error{
-          formatted("the file's unit is %s, and --input %s means %s: leave --input out, "
+          formatted("the file's unit is {}, and --input {} means {}: leave --input out, "
                     "or overrule the file with --unit",
-                    record.unit->name, options.input.c_str(), given->name)};
+                    record.unit->name, options.input, given->name)};
     }
     record.unit = given;
   } else if (!record.unit) {
@@ -92,7 +92,7 @@ void spread_equal_times(ClockRecord& record) {
     for (int i = 0; i < size; ++i) readings[k++].time_s += span_s * (first + i) / places;
   }
   record.notes.push_back(
-      formatted("about %.0f values share each time and are spread evenly", usual));
+      formatted("about {:.0f} values share each time and are spread evenly", usual));
 }
 
 // The mean of the usual steps, since single ones are rounded; a round number if it is near one.
@@ -202,14 +202,15 @@ Status convert_to_phase(ClockRecord& record, const SeriesOptions& options) {
     nominal_hz =
         options.nominal_hz > 0.0 ? options.nominal_hz : rounded(record.readings[0].value, 4);
     if (!(nominal_hz > 0.0)) return Error{"a frequency in Hz is positive"};
-    record.notes.push_back(formatted("nominal frequency %.10g Hz", nominal_hz));
+    record.notes.push_back(formatted("nominal frequency {:.10g} Hz", nominal_hz));
   }
   if (unit.of != Unit::Of::kPhase) integrate(record, nominal_hz);
   for (const Reading& reading : record.readings) {
     if (std::fabs(reading.value) < kLargest_ns && std::fabs(reading.time_s) < kLargest_ns) continue;
-    return Error{formatted(
-        "a phase of %g s at the time %g s is implausible for a clock: check --column and --unit",
-        reading.value * 1e-9, reading.time_s)};
+    return Error{
+        formatted("a phase of {:g} s at the time {:g} s is implausible for a clock: check --column "
+                  "and --unit",
+                  reading.value * 1e-9, reading.time_s)};
   }
   return done();
 }
@@ -226,10 +227,10 @@ Status check_is_offset(const ClockRecord& record, const SeriesOptions& options) 
   const bool one_way = quantile(moves, 0.02) * quantile(moves, 0.98) >= 0.0 && median(moves) != 0.0;
   const double rate_ppb = line_through(readings).slope;
   if (!one_way || std::fabs(rate_ppb) < kFastest_ppb) return done();
-  return Error{
-      formatted("the values move one way by %.3g s each second, like times of events or a counter: "
-                "check --column and --unit, or give --input if they are a clock's offsets",
-                rate_ppb * 1e-9)};
+  return Error{formatted(
+      "the values move one way by {:.3g} s each second, like times of events or a counter: "
+      "check --column and --unit, or give --input if they are a clock's offsets",
+      rate_ppb * 1e-9)};
 }
 
 Error too_few_values(const ClockRecord& record) {
@@ -319,7 +320,7 @@ std::string describe_reading(const ClockRecord& record) {
   if (record.longest_gap_s > 0.0)
     gaps += " (longest " + time_text(record.longest_gap_s * 1e9) + ")";
   const std::string values =
-      formatted("%zu %s %.6g s apart", record.readings.size(),
+      formatted("{} {} {:.6g} s apart", record.readings.size(),
                 record.unit->of == Unit::Of::kPhase ? "values" : "phase values", record.interval_s);
   const std::string read = joined(
       {record.format, record.name, record.column + " in " + record.unit->name, values, gaps}, ", ");

@@ -180,7 +180,7 @@ Status choose_field(LogLine& line, const table::Row& fields, const SeriesOptions
       there ? table::parse_number(fields[static_cast<std::size_t>(number) - 1]) : std::nullopt;
   if (!value || (options.unit.empty() && options.input.empty())) {
     return Error{
-        formatted("in this %s the offset is field %zu: leave --column out, or give the "
+        formatted("in this {} the offset is field {}: leave --column out, or give the "
                   "number of another numeric field and its --unit",
                   line.format, line.field + 1)};
   }

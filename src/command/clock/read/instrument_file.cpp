@@ -96,14 +96,14 @@ Result<ClockRecords> read_timelab(table::TextFile& file) {
       if (key == "Sample Interval") blank.interval_s = number.value_or(0.0);
       if (key == "Scale Factor" && number && number != 1.0) {
         blank.notes.push_back(
-            formatted("its Scale Factor of %g is not applied (--scale)", *number));
+            formatted("its Scale Factor of {:g} is not applied (--scale)", *number));
       }
     } else if (words[0].size() == 3 && words[0][0] >= 'A' && !table::is_missing(words[0])) {
       in_phase = words[0] == "TIC";  // other blocks hold spectra
-      if (in_phase) records.emplace_back(blank).name = formatted("channel %zu", records.size() + 1);
+      if (in_phase) records.emplace_back(blank).name = formatted("channel {}", records.size() + 1);
     } else if (in_phase) {
       if (words.size() != 1 || (!number && !table::is_missing(words[0]))) {
-        return Error{formatted("line %zu is not a TimeLab phase value", file.line_number())};
+        return Error{formatted("line {} is not a TimeLab phase value", file.line_number())};
       }
       records.back().readings.push_back({.value = number.value_or(kMissing)});
     }

@@ -260,9 +260,8 @@ void unwrap_log_line(std::string& line) {
     return entry.contains(name) && entry[name].is_string() ? entry[name].get<std::string>() : "";
   };
   const double time_us = table::parse_number(field("__REALTIME_TIMESTAMP")).value_or(0.0);
-  line = formatted("%.6f %s %s[%s]: %s", time_us * 1e-6, field("_HOSTNAME").c_str(),
-                   field("SYSLOG_IDENTIFIER").c_str(), field("_PID").c_str(),
-                   field("MESSAGE").c_str());
+  line = formatted("{:.6f} {} {}[{}]: {}", time_us * 1e-6, field("_HOSTNAME"),
+                   field("SYSLOG_IDENTIFIER"), field("_PID"), field("MESSAGE"));
 }
 
 std::optional<LogLine> parse_log_line(std::string_view line, const table::Row& fields) {

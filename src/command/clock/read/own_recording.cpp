@@ -71,7 +71,7 @@ class ThinnedRecord {
  public:
   ThinnedRecord(ClockRecord& record, std::size_t readings)
       : record_(record), stride_(readings / kReadingsMax + 1) {
-    if (stride_ > 1) record.notes.push_back(formatted("one value in %zu is used", stride_));
+    if (stride_ > 1) record.notes.push_back(formatted("one value in {} is used", stride_));
   }
   void widen(double bound_ns) { bound_ns_ = std::fmax(bound_ns_, bound_ns); }
   void add(Reading reading) {
@@ -210,7 +210,7 @@ Result<ClockRecords> read_recording(std::string_view bytes) {
   const Census census = census_of(bytes);
   if (census.samples < kReadingsMin) {
     const std::string damage =
-        formatted(" (%zu bytes are damaged, or of a later format)", census.damaged_bytes);
+        formatted(" ({} bytes are damaged, or of a later format)", census.damaged_bytes);
     return Error{"fewer than 8 samples of a synchronized source are recorded" +
                  (census.damaged_bytes != 0 ? damage : "")};
   }

@@ -136,7 +136,7 @@ class TableReader {
       empty_between_ = empty_lines_;
       return footer_lines_ == 0 ? done() : footer_;
     }
-    if (footer_lines_++ == 0) footer_ = Error{formatted("line %zu: %s", number, fault.c_str())};
+    if (footer_lines_++ == 0) footer_ = Error{formatted("line {}: {}", number, fault)};
     return footer_lines_ <= kFooterLinesMax ? done() : footer_;
   }
 
@@ -179,7 +179,7 @@ class TableReader {
     // Between blanks nothing tells which cell is the missing one.
     const bool is_short = blanks && cells_.size() < layout_.width && layout_.values[0].index != 0;
     if (!blanks && is_value(cell_at(cells_, layout_.width))) {
-      return formatted("%zu cells, where the other rows have %zu (--separator)", cells_.size(),
+      return formatted("{} cells, where the other rows have {} (--separator)", cells_.size(),
                        layout_.width);
     }
     for (const TableColumn& column : layout_.values) {
@@ -226,7 +226,7 @@ class TableReader {
       record.unit = column.unit;
       if (column.twofold)
         record.notes.push_back(
-            formatted("\"%c\" is taken as the decimal mark (--decimal)", column.decimal));
+            formatted("\"{}\" is taken as the decimal mark (--decimal)", column.decimal));
     }
     return place * layout_.values.size();
   }

@@ -34,8 +34,8 @@ double step_of(const Axis& axis, double span) {
 std::string moment_label(table::Calendar calendar, double seconds, double step) {
   if (calendar == table::Calendar::kNone ||
       (calendar == table::Calendar::kTimeOfDay && step >= table::kDay_s)) {
-    if (step >= table::kDay_s) return formatted("%.9g d", seconds / table::kDay_s);
-    return step >= 3600 ? formatted("%.9g h", seconds / 3600) : formatted("%.9g s", seconds);
+    if (step >= table::kDay_s) return formatted("{:.9g} d", seconds / table::kDay_s);
+    return step >= 3600 ? formatted("{:.9g} h", seconds / 3600) : formatted("{:.9g} s", seconds);
   }
   const bool dated =
       calendar != table::Calendar::kTimeOfDay && std::fmod(seconds, table::kDay_s) == 0.0;
@@ -47,7 +47,7 @@ std::string nanoseconds_label(double ns) {
   constexpr const char* kUnits[] = {"ps", "ns", "us", "ms", "s"};
   if (ns == 0.0) return "0";
   const double thousands = std::clamp(std::floor(std::log10(std::fabs(ns)) / 3 + 1e-9), -1.0, 3.0);
-  return formatted("%.7g %s", ns / std::pow(1e3, thousands),
+  return formatted("{:.7g} {}", ns / std::pow(1e3, thousands),
                    kUnits[static_cast<int>(thousands) + 1]);
 }
 
@@ -60,11 +60,11 @@ std::string label_of(const Axis& axis, double value, double step) {
     case AxisScale::kLogNanoseconds:
       return nanoseconds_label(std::pow(10.0, value));
     case AxisScale::kLogSeconds:
-      return formatted("%g", std::pow(10.0, value));
+      return formatted("{:g}", std::pow(10.0, value));
     case AxisScale::kLogRatio:
       break;
   }
-  return formatted("1e%.0f", value + 0.0);
+  return formatted("1e{:.0f}", value + 0.0);
 }
 
 void fit_axis(Axis& axis, std::vector<Trace>& traces, double Point::*coordinate) {

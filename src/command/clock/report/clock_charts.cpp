@@ -131,7 +131,7 @@ void add_masks(Chart& chart, const std::vector<Deviations>& wander, MaskCurve Ma
   for (const Mask& mask : itu_masks()) {
     if (mask.low_pass != low_pass || (mask.*curve).empty()) continue;
     if (before != nullptr && *before == mask.*curve) {
-      chart.traces.back().label += formatted(", %c", std::string_view(mask.name).back());
+      chart.traces.back().label += formatted(", {}", std::string_view(mask.name).back());
       continue;
     }
     before = &(mask.*curve);
@@ -175,6 +175,27 @@ std::vector<Chart> charts_of(const Assessment& clock) {
                  over_time(clock.record, "Error bound", &Reading::bound_ns, kGold),
                  over_time(clock.record, "Path delay, one way", &Reading::delay_ns, kTeal), adev,
                  hdev, tdev, mtie, low_tdev, low_mtie});
+}
+
+Chart chart_of_noise(const std::vector<Deviations>& deviations, const NoiseFit& fit,
+                     const std::string& title) {
+  Chart chart = over_tau("", Scale::kLogRatio);
+  chart.title = title;
+  chart.traces = {{"ADEV", kGrey, Style::kDashes},
+                  {"OADEV", kBlue},
+                  {"MDEV", kOrange},
+                  {"fit of q1, q2, q3", kGreen, Style::kDashes}};
+  const ProcessNoise& q = fit.process;
+  for (const Deviations& at : deviations) {
+    const double tau = at.tau_s;
+    const double variance = 3.0 * std::pow(fit.white_phase_ns / tau, 2) + q.q1 / tau +
+                            q.q2 * tau / 3.0 + q.q3 * std::pow(tau, 3) / 20.0;
+    const std::array values{at.adev, at.oadev, at.mdev, 1e-9 * std::sqrt(variance)};
+    for (std::size_t i = 0; i < values.size(); ++i)
+      chart.traces[i].points.push_back({tau, values[i]});
+  }
+  fit_axes(chart);
+  return chart;
 }
 
 // On one time axis if all have dates and overlap, else each from its start.

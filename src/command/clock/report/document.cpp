@@ -37,7 +37,7 @@ std::vector<Figure> figures_of(const Assessment& clock) {
           {"dynamic TE, rms", time_text(clock.error.deviation)},
           {"median path delay", time_text(median(std::move(delays)))},
           {"steps / outliers",
-           has_phase ? formatted("%zu / %zu", clock.count(Kind::kStep), clock.count(Kind::kOutlier))
+           has_phase ? formatted("{} / {}", clock.count(Kind::kStep), clock.count(Kind::kOutlier))
                      : "-"},
           {"reference changes", changes ? std::to_string(*changes) : "-"},
           {"shortest lease", time_text(clock.verdict.shortest_lease_ns)}};
@@ -58,11 +58,11 @@ std::string moment_of(const ClockRecord& record, std::size_t reading) {
 }
 
 Table event_table(const ClockRecord& record) {
-  Table table{formatted("Events (%zu)", record.events.size()), {{"at or before", "event"}}};
+  Table table{formatted("Events ({})", record.events.size()), {{"at or before", "event"}}};
   std::array<std::size_t, 4> listed{};
   for (const ClockEvent& event : record.events) {
     if (++listed[static_cast<std::size_t>(event.kind)] > kRowsMax) {
-      table.note = formatted("The first %zu of each kind are listed.", kRowsMax);
+      table.note = formatted("The first {} of each kind are listed.", kRowsMax);
     } else {
       table.rows.push_back({moment_of(record, event.reading), event.text});
     }
@@ -77,7 +77,7 @@ Table forecast_table(const Assessment& clock) {
               "driftlock's clock model, run over this record. Its statistical bound should hold "
               "as often as stated, which is less in a short record."};
   if (clock.forecast_stride > 1) {
-    table.note += formatted(" One value in %zu was used; driftlock clock replay uses all.",
+    table.note += formatted(" One value in {} was used; driftlock clock replay uses all.",
                             clock.forecast_stride);
   }
   if (!clock.forecasts.jumps.empty())
@@ -85,17 +85,17 @@ Table forecast_table(const Assessment& clock) {
   for (const HorizonResult& at : clock.forecasts.horizons) {
     table.rows.push_back({time_text(at.horizon_s * 1e9), std::to_string(at.forecasts),
                           time_text(at.rms_ns), time_text(at.statistical_half_width_ns),
-                          formatted("%.3f%%", 100 * at.statistical_coverage),
-                          formatted("%.1f%%", 100 * at.stated_coverage)});
+                          formatted("{:.3f}%", 100 * at.statistical_coverage),
+                          formatted("{:.1f}%", 100 * at.stated_coverage)});
   }
   return table;
 }
 
 Table miss_table(const Assessment& clock) {
   std::vector<ForecastMiss> misses = clock.forecasts.misses;
-  Table table{formatted("Where forecasts failed (%zu)", misses.size()),
+  Table table{formatted("Where forecasts failed ({})", misses.size()),
               {{"at", "ahead", "error", "bound"}},
-              formatted("The worst first, %zu at most.", kRowsMax),
+              formatted("The worst first, {} at most.", kRowsMax),
               misses.size() > kRowsOpen};
   std::sort(misses.begin(), misses.end(), [](const ForecastMiss& a, const ForecastMiss& b) {
     return std::fabs(a.error_ns) - a.half_width_ns > std::fabs(b.error_ns) - b.half_width_ns;
@@ -111,9 +111,9 @@ Table miss_table(const Assessment& clock) {
 Table deviation_table(const Assessment& clock) {
   const auto text = [](const Estimate& each, bool is_time) {
     std::string value =
-        is_time || std::isnan(each.value) ? time_text(each.value) : formatted("%.3e", each.value);
+        is_time || std::isnan(each.value) ? time_text(each.value) : formatted("{:.3e}", each.value);
     if (!(each.value > 0.0)) return value;
-    return value + formatted(" (-%.1f%%, +%.1f%%)", 100 * (1 - each.low / each.value),
+    return value + formatted(" (-{:.1f}%, +{:.1f}%)", 100 * (1 - each.low / each.value),
                              100 * (each.high / each.value - 1));
   };
   Table table{"Deviations",
@@ -121,7 +121,7 @@ Table deviation_table(const Assessment& clock) {
               "In brackets: the 68% confidence interval.",
               true};
   for (const StabilityPoint& at : clock.stability) {
-    table.rows.push_back({formatted("%.6g", at.tau_s), noise_name(at.noise), text(at.adev, false),
+    table.rows.push_back({formatted("{:.6g}", at.tau_s), noise_name(at.noise), text(at.adev, false),
                           text(at.hdev, false), text(at.tdev_ns, true), time_text(at.mtie_ns),
                           text(at.mtie95_ns, true)});
   }
@@ -159,7 +159,7 @@ Section comparison_of(std::span<const Assessment> clocks, std::span<const std::s
 std::vector<std::string> method() {
   std::vector<std::string> sources;
   for (const Mask& mask : itu_masks())
-    sources.push_back(formatted("%s: %s", mask.name, mask.source));
+    sources.push_back(formatted("{}: {}", mask.name, mask.source));
   return {
       "A clock's error costs a lease twice: the holder stops early, and the next is served late. "
       "Good enough means that this is at most a tenth of the lease, at the record's worst moment.",

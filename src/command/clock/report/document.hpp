@@ -49,9 +49,12 @@ struct Document {
 [[nodiscard]] std::vector<Chart> charts_of(const Assessment& clock);
 [[nodiscard]] std::vector<Chart> charts_comparing(std::span<const Assessment> clocks,
                                                   std::span<const std::string> names);
+[[nodiscard]] Chart chart_of_noise(const std::vector<Deviations>& deviations, const NoiseFit& fit,
+                                   const std::string& title);
 
 // One page without scripts or other files. html.cpp
 [[nodiscard]] std::string write_html(const Document& document);
+[[nodiscard]] std::string write_svg(const Chart& chart);
 // The findings and the first section. png.cpp
 [[nodiscard]] Result<std::string> write_png(const Document& document, const std::string& font_path);
 

@@ -62,20 +62,20 @@ td:last-child { overflow-wrap: anywhere }
 )";
 
 std::string element(const char* tag, std::string_view text, const std::string& attributes = "") {
-  return formatted("<%s%s>%s</%s>", tag, attributes.c_str(), escaped_markup(text).c_str(), tag);
+  return formatted("<{}{}>{}</{}>", tag, attributes, escaped_markup(text), tag);
 }
 
 std::string colour_rules(const std::array<std::uint32_t, kColours>& colours) {
   std::string rules;
   for (std::size_t i = 0; i < colours.size(); ++i)
-    rules += formatted(".c%zu { color: #%06x }\n", i, colours[i]);
+    rules += formatted(".c{} {{ color: #{:06x} }}\n", i, colours[i]);
   return rules;
 }
 
 std::string path(const Trace& trace, const std::string& moves) {
   constexpr const char* kStyles[] = {"line", "dashes", "dots", "dashes"};
-  return formatted("<path class='c%zu %s' d='%s'/>", std::size_t{trace.colour},
-                   kStyles[static_cast<int>(trace.style)], moves.c_str());
+  return formatted("<path class='c{} {}' d='{}'/>", std::size_t{trace.colour},
+                   kStyles[static_cast<int>(trace.style)], moves);
 }
 
 // "h0" makes a dot of a point that stands alone.
@@ -84,39 +84,46 @@ std::string moves_of(const Trace& trace) {
   bool drawing = false;
   for (const Point& point : trace.points) {
     if (!std::isnan(point.y))
-      moves +=
-          formatted(drawing ? "L%.0f %.0f" : "M%.0f %.0fh0", 4000 * point.x, 1000 * (1 - point.y));
+      moves += formatted("{}{:.0f} {:.0f}{}", drawing ? 'L' : 'M', 4000 * point.x,
+                         1000 * (1 - point.y), drawing ? "" : "h0");
     drawing = !std::isnan(point.y) && trace.style != Trace::Style::kDots;
   }
   return moves;
 }
 
-void add_chart(std::string& page, const Chart& chart, std::size_t label_letters) {
-  page += formatted("<figure%s>", chart.is_wide() ? " class='wide'" : "") +
-          element("figcaption", chart.title);
-  page += formatted(
-      "<svg role='img' aria-label='%s' style='--labels: %zupx'><rect width='100%%' "
-      "height='100%%'/>",
-      escaped_markup(chart.title).c_str(), 7 * label_letters + 4);
+// The content of an SVG element that has the size of the chart's frame.
+std::string plot_of(const Chart& chart) {
+  std::string page = "<rect width='100%' height='100%'/>";
   for (const Tick& tick : chart.x.ticks) {
     const double x = 100 * tick.at;
-    page += formatted("<line x1='%.2f%%' x2='%.2f%%' y2='100%%'/>", x, x);
+    page += formatted("<line x1='{:.2f}%' x2='{:.2f}%' y2='100%'/>", x, x);
     page += element("text", tick.label,
-                    formatted(" x='%.2f%%' y='100%%' dy='17' text-anchor='middle'", x));
+                    formatted(" x='{:.2f}%' y='100%' dy='17' text-anchor='middle'", x));
   }
   for (const Tick& tick : chart.y.ticks) {
     const double y = 100 * (1 - tick.at);
-    page += formatted("<line y1='%.2f%%' y2='%.2f%%' x2='100%%'/>", y, y);
+    page += formatted("<line y1='{:.2f}%' y2='{:.2f}%' x2='100%'/>", y, y);
     page +=
-        element("text", tick.label, formatted(" x='-6' y='%.2f%%' dy='4' text-anchor='end'", y));
+        element("text", tick.label, formatted(" x='-6' y='{:.2f}%' dy='4' text-anchor='end'", y));
   }
   page += "\n<svg viewBox='0 0 4000 1000' preserveAspectRatio='none'>";
   for (const Trace& trace : chart.traces) page += path(trace, moves_of(trace));
-  page += "</svg></svg>\n" + element("p", chart.x_label) + "<ul>";
+  return page + "</svg>";
+}
+
+std::string legend_mark(const Trace& trace) {
+  return path(trace, trace.style == Trace::Style::kDots ? "M8 4h0" : "M0 4h16");
+}
+
+void add_chart(std::string& page, const Chart& chart, std::size_t label_letters) {
+  page += formatted("<figure{}>", chart.is_wide() ? " class='wide'" : "") +
+          element("figcaption", chart.title);
+  page += formatted("<svg role='img' aria-label='{}' style='--labels: {}px'>",
+                    escaped_markup(chart.title), 7 * label_letters + 4);
+  page += plot_of(chart) + "</svg>\n" + element("p", chart.x_label) + "<ul>";
   for (const Trace& trace : chart.traces) {
     if (trace.label.empty()) continue;
-    page += "<li><svg width='16' height='8'>" +
-            path(trace, trace.style == Trace::Style::kDots ? "M8 4h0" : "M0 4h16");
+    page += "<li><svg width='16' height='8'>" + legend_mark(trace);
     page += "</svg>" + element("span", trace.label) + "</li>";
   }
   page += "</ul></figure>\n";
@@ -131,8 +138,7 @@ void add_table(std::string& page, const Table& table) {
       const bool judges = cell == "exceeded" || cell.starts_with("within");
       page += element(
           &row == table.rows.data() ? "th" : "td", cell,
-          judges ? formatted(" class='c%zu'", std::size_t{cell == "exceeded" ? kRed : kGreen})
-                 : "");
+          judges ? formatted(" class='c{}'", std::size_t{cell == "exceeded" ? kRed : kGreen}) : "");
     }
     page += "</tr>\n";
   }
@@ -140,7 +146,7 @@ void add_table(std::string& page, const Table& table) {
 }
 
 void add_section(std::string& page, const Section& section, std::size_t number) {
-  page += formatted("<section id='s%zu'>", number) + element("h2", section.title) +
+  page += formatted("<section id='s{}'>", number) + element("h2", section.title) +
           element("p", section.subtitle) + "<dl>";
   for (const Figure& figure : section.figures) {
     page += "<div>" + element("dt", figure.name) + element("dd", figure.value) + "</div>";
@@ -158,6 +164,24 @@ void add_section(std::string& page, const Section& section, std::size_t number) 
 
 }  // namespace
 
+std::string write_svg(const Chart& chart) {
+  std::string picture =
+      "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 760 520' font-family='sans-serif'>\n"
+      "<style>" +
+      (kStyle + colour_rules(kOnLight)) +
+      "</style><rect width='100%' height='100%' style='fill: var(--card)'/>\n";
+  picture += element("text", chart.title, " x='80' y='24' style='font-size: 16px'");
+  int x = 80;
+  for (const Trace& trace : chart.traces) {
+    picture += formatted("<g transform='translate({} 38)'>{}{}</g>", x, legend_mark(trace),
+                         element("text", trace.label, " x='22' y='8'"));
+    x += 90;
+  }
+  picture += "<svg x='80' y='60' width='650' height='400'>" + plot_of(chart) + "</svg>\n";
+  return picture + element("text", chart.x_label, " x='405' y='502' text-anchor='middle'") +
+         "</svg>\n";
+}
+
 std::string write_html(const Document& document) {
   std::string page = kHead + element("title", "Clock report: " + document.findings[0].clock);
   page += "\n<style>" + (kStyle + colour_rules(kOnLight)) +
@@ -165,8 +189,8 @@ std::string write_html(const Document& document) {
           "}</style>\n<main><h1>Clock report</h1>\n";
   std::size_t number = document.sections.size() - document.findings.size();
   for (const Document::Finding& finding : document.findings) {
-    page += formatted("<article class='c%zu'>", std::size_t{finding.colour()});
-    page += element("a", finding.clock, formatted(" href='#s%zu'", number++));
+    page += formatted("<article class='c{}'>", std::size_t{finding.colour()});
+    page += element("a", finding.clock, formatted(" href='#s{}'", number++));
     page += element("h2", finding.verdict.headline) +
             element("p", joined(finding.verdict.reasons, " ")) + "</article>\n";
   }

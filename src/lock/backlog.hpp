@@ -1,2 +1,0 @@
-// Forwards programs that include the header by this path.
-#include "src/datapath/backlog.hpp"
