@@ -1,5 +1,5 @@
 hw_os_lib = static_library('driftlock_hw_os',
-  'cpu_quota.cpp',
+  'control_group.cpp',
   'interface.cpp',
   'small_file.cpp',
   'socket_address.cpp',

@@ -1,9 +1,15 @@
 #include "hw/os/table_memory.hpp"
 
 #include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/sysinfo.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <exception>
 #include <new>
+
+#include "hw/os/control_group.hpp"
 
 namespace driftlock {
 namespace {
@@ -18,9 +24,23 @@ bool is_small(std::size_t bytes) {
   return bytes < kHugePageBytes;
 }
 
+std::size_t obtainable_bytes() {
+  struct sysinfo machine {};
+  rlimit address_space{};
+  if (sysinfo(&machine) != 0 || getrlimit(RLIMIT_AS, &address_space) != 0) return SIZE_MAX;
+  const auto of_group = static_cast<std::size_t>(group_memory_limit().value_or(INT64_MAX));
+  const std::size_t memory = std::min<std::size_t>(machine.totalram * machine.mem_unit, of_group);
+  return std::min<std::size_t>(memory + machine.freeswap * machine.mem_unit,
+                               address_space.rlim_cur);
+}
+
 }  // namespace
 
+TableMemory::TableMemory() : available_bytes_(obtainable_bytes()) {}
+
 void* TableMemory::do_allocate(std::size_t bytes, std::size_t alignment) {
+  wanted_bytes_ += bytes;
+  if (wanted_bytes_ > available_bytes_) throw std::bad_alloc();
   if (is_small(bytes)) return std::pmr::new_delete_resource()->allocate(bytes, alignment);
   // One page more than is wanted, and what lies outside the aligned part given back.
   const std::size_t wanted = whole_pages(bytes);
@@ -39,6 +59,7 @@ void* TableMemory::do_allocate(std::size_t bytes, std::size_t alignment) {
 }
 
 void TableMemory::do_deallocate(void* memory, std::size_t bytes, std::size_t alignment) {
+  if (std::uncaught_exceptions() == 0) wanted_bytes_ -= bytes;  // else it is still to be reported
   if (is_small(bytes)) {
     std::pmr::new_delete_resource()->deallocate(memory, bytes, alignment);
   } else {

@@ -2,6 +2,7 @@ subdir('records')
 subdir('member')
 subdir('kept')
 subdir('single')
+subdir('start')
 
 cluster_lib = static_library('driftlock_cluster',
   'client_reach.cpp',
@@ -20,6 +21,7 @@ cluster_lib = static_library('driftlock_cluster',
   member_sources,
   cluster_kept_sources,
   single_sources,
+  start_sources,
   link_whole: [cluster_records_lib],
   dependencies: [datapath_dep, gossip_dep])
 cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: [datapath_dep, gossip_dep])

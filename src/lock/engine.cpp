@@ -414,10 +414,11 @@ bool Engine::inherit(std::uint16_t slot, std::span<const HandedClaim> holders, D
   return true;
 }
 
-void Engine::follow_restart(Nanoseconds earlier_leases_end_ns,
-                            std::unique_ptr<ReclaimWindow>& window) {
-  authority_.ownership.follow_restart(earlier_leases_end_ns, window.get());
-  if (window != nullptr) open_window(window);
+void Engine::follow_restart(Nanoseconds earlier_leases_end_ns, RestartWindows& windows) {
+  authority_.ownership.follow_restart(earlier_leases_end_ns, windows);
+  for (std::unique_ptr<ReclaimWindow>& window : windows) {
+    if (window != nullptr) open_window(window);
+  }
 }
 
 void Engine::know_kept(const std::bitset<kSlotCount>& slots, Duties& duties) {

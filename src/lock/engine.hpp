@@ -196,7 +196,7 @@ class Engine {
   // Whether many clients may still have sessions of an earlier incarnation.
   [[nodiscard]] bool expects_reclaims() const { return expects_reclaims_; }
   // Called by a task, when a single node has joined. See SlotOwnership::follow_restart().
-  void follow_restart(Nanoseconds earlier_leases_end_ns, std::unique_ptr<ReclaimWindow>& window);
+  void follow_restart(Nanoseconds earlier_leases_end_ns, RestartWindows& windows);
 
   // A single node's hand-over to its next incarnation. After the lcore has ended, bequeath() adds
   // each holder to the std::vector<HandedClaim> at list_of(slot), unless that is null.

@@ -44,10 +44,10 @@ EngineOptions Node::engine_options() const {
   engine.sessions.first_generation = static_cast<std::uint32_t>(start >> 32U);
   engine.has_standby = engine.has_peers && options_.cluster.standby;
   engine.clustered = engine.has_peers || lcores_.size() > 1;
-  engine.ready_after_tai_ns = life_->leases_before().of_all();
+  engine.ready_after_tai_ns = life_->start().leases.horizon.of_all();
   engine.takes_segments = options_.port.kind == "socket";
-  engine.past_unconfirmed = life_->past_unconfirmed();
-  engine.skipped_epochs = {life_->epoch() - life_->epochs_skipped(), life_->epoch()};
+  engine.past_unconfirmed = !has_peers_ && life_->start().trust == cluster::Trust::kUnconfirmed;
+  engine.skipped_epochs = {life_->epoch() - life_->start().epochs_skipped, life_->epoch()};
   choose_ticket_keys(*life_, cluster_keyring_.for_tickets(), engine);
   return engine;
 }

@@ -16,9 +16,11 @@
 #include "bpf/port_steering.hpp"
 #include "hw/client/key_file.hpp"
 #include "hw/os/cpu_binding.hpp"
+#include "hw/os/monotonic_time.hpp"
 #include "hw/os/numa.hpp"
 #include "hw/os/socket_address.hpp"
 #include "hw/os/tick_counter.hpp"
+#include "src/base/formatted.hpp"
 #include "src/node/admin/health.hpp"
 #include "src/node/capabilities.hpp"
 #include "src/node/config/phc_device.hpp"
@@ -49,6 +51,18 @@ Nanoseconds longest_unknown_lease(const Options::Lease& lease) {
   return (lease.unknown_past_ms != 0 ? lease.unknown_past_ms : longest_ms) * kMillisecond;
 }
 
+Error lack_of_memory(const Options& options, const TableMemory& memory) {
+  constexpr unsigned kMebibyteBits = 20;
+  const Options::Limits& limits = options.limits;
+  return Error{formatted(
+      "there is not enough memory: the tables alone need at least {} MiB, and this process can get "
+      "{} MiB in all. Lower limits.locks_max ({}), limits.claims_max ({}), limits.sessions_max "
+      "({}), limits.kept_max ({}) or port.lcores ({})",
+      memory.wanted_bytes() >> kMebibyteBits, memory.available_bytes() >> kMebibyteBits,
+      limits.locks_max, limits.claims_max, limits.sessions_max, limits.kept_max,
+      options.port.lcores)};
+}
+
 // Nothing suggests a loss of state after an ordinary reboot.
 Nanoseconds longest_lease_before_boot(const Options::Lease& lease) {
   return (lease.unknown_past_ms != 0 ? lease.unknown_past_ms : lease.term_default_ms) *
@@ -69,13 +83,13 @@ Nanoseconds unix_now_ns() {
 
 // An earlier lease counts from its grantor's `latest`, which may have been ahead by the bound's
 // width.
-PastOptions Node::past_options(const Options& options) {
-  return {.wait_ns = longest_unknown_lease(options.lease) + widest_bound(options).count(),
-          .boot_wait_ns = longest_lease_before_boot(options.lease) + widest_bound(options).count(),
+cluster::StartOptions Node::start_options(const Options& options) {
+  return {.lcores = u32(options.port.lcores),
+          .unknown_wait = Duration(longest_unknown_lease(options.lease)) + widest_bound(options),
+          .boot_wait = Duration(longest_lease_before_boot(options.lease)) + widest_bound(options),
+          .widest_bound = widest_bound(options),
           .new_service = options.node.new_service,
-          .in_cluster = node_id_of(options) != 0,
-          .trace_file = options.admin.socket.empty() ? "" : options.admin.socket + ".past",
-          .widest_bound = widest_bound(options)};
+          .in_cluster = node_id_of(options) != 0};
 }
 
 Node::Node(const Options& options, Edited edited)
@@ -94,8 +108,11 @@ Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited)
       MHD_is_feature_supported(MHD_FEATURE_POLL) != MHD_YES)
     return Error{"libcurl, GnuTLS or libmicrohttpd does not start"};
   std::unique_ptr<Node> node(new Node(options, std::move(edited)));
-  const Status opened = node->open_parts();
-  if (!opened.ok()) return opened.error();
+  try {
+    if (const Status opened = node->open_parts(); !opened.ok()) return opened.error();
+  } catch (const std::bad_alloc&) {
+    return lack_of_memory(options, node->memory_);
+  }
   return node;
 }
 
@@ -111,10 +128,11 @@ Status Node::open_parts() {
     return Error{"port: " + port.error().message};
   if (const Status apart = former_peers_.check(); !apart.ok()) return apart;
   const std::string runtime = std::filesystem::path(options_.admin.socket).parent_path().string();
-  PastOptions past = past_options(options_);
-  past.needs_records = !past.in_cluster;
-  Result<std::unique_ptr<Life>> life = Life::begin(
-      options_.node.state_directory, u32(lcores_.size()), memory_directory(runtime), past);
+  Result<std::unique_ptr<Life>> life =
+      Life::begin({.directory = options_.node.state_directory,
+                   .memory = memory_directory(runtime),
+                   .trace = options_.admin.socket.empty() ? "" : options_.admin.socket + ".past"},
+                  start_options(options_));
   if (!life.ok()) return life.error();
   life_ = std::move(life).value();
   settings_.store_again();
@@ -133,7 +151,8 @@ Status Node::open_parts() {
         [this](ClockSnapshot& snapshot) { apply_margin(gossip_->margin(), snapshot); });
   }
   const auto longest_lease = std::chrono::milliseconds(options_.lease.term_max_ms + 5000);
-  clock_->continue_from([=, this] { return life_->expected_time(longest_lease); });
+  clock_->continue_from(
+      [=, this] { return life_->start().expected_time(longest_lease, {boottime_ns()}); });
   clock_->start();
   if (gossip_) gossip_->start();
   horizon_->start();
@@ -154,7 +173,7 @@ Status Node::open_parts() {
 }
 
 bool Node::waits_for_unknown_past() const {
-  return life_->waits_for_unknown_past() && !is_ready(lcores_);
+  return !has_peers_ && !life_->start().knows_past() && !is_ready(lcores_);
 }
 
 void Node::record_peers() {
@@ -191,18 +210,19 @@ void Node::warn_of_long_leases() {
 }
 
 void Node::tell_of_leases_before() const {
-  if (life_->waits_for_unknown_past()) {
+  if (!has_peers_ && !life_->start().knows_past()) {
     log_line(LogLevel::kWarning,
-             life_->why_past_unknown() +
+             std::string(why_past_is_unknown(life_->start().trust)) +
                  ": nothing is granted until leases that a node before may have given are over; "
                  "see \"A lost state directory\" in docs/restarts.md",
              {{"tokens", "begin from the time of day"},
-              {"at_least_ms", std::to_string(past_options(options_).wait_ns / kMillisecond)}});
+              {"at_least_ms",
+               std::to_string(start_options(options_).unknown_wait.count() / kMillisecond)}});
   }
   const ClockReading now = clock_->now();
   const Nanoseconds now_ns = now.tai.earliest;
-  if (now.state == ClockState::kLost || life_->leases_before().last() == kLongAgo) return;
-  const LeaseHorizon before = life_->leases_before().later_by(now.jumped_ahead_ns);
+  if (now.state == ClockState::kLost || life_->start().leases.horizon.last() == kLongAgo) return;
+  const LeaseHorizon before = life_->start().leases.horizon.later_by(now.jumped_ahead_ns);
   if (before.last() <= now_ns) return;
   const auto seconds_from_now = [now_ns](Nanoseconds end_ns) {
     return std::to_string(std::max<Nanoseconds>(0, saturating_add(end_ns, -now_ns)) / kSecond + 1);
@@ -378,7 +398,7 @@ NodeView Node::view() {
       .disk_trouble = [this] { return horizon_->trouble(); },
       .tokens_end = [this] { return life_->tokens_end(); },
       .page = [this](const nlohmann::json& question) { return web_->answer_operator(question); },
-      .why_past_unknown = life_->why_past_unknown(),
+      .why_past_unknown = why_past_is_unknown(life_->start().trust),
       .rehearsal = rehearsal_,
       .gossip = gossip_.get(),
       .cluster = *cluster_};

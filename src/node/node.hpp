@@ -70,7 +70,7 @@ class Node {
  private:
   Node(const Options& options, Edited edited);
   [[nodiscard]] std::vector<std::string> edited_options() const;
-  [[nodiscard]] static PastOptions past_options(const Options& options);
+  [[nodiscard]] static cluster::StartOptions start_options(const Options& options);
   [[nodiscard]] Status open_parts();
   [[nodiscard]] Status install_tenants(const Tenants& before, const Tenants& next);
   void install_cluster_keys(const std::vector<ClusterKeys>& keys,

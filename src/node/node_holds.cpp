@@ -33,8 +33,7 @@ class InheritTask final : public EngineTask {
 // If the directory may be an old copy, other holders may have come since.
 void Node::read_left_holds() {
   left_holds_ = take_left_holds(life_->directory(), life_->epoch());
-  if (has_peers_ || life_->past_unconfirmed() || !life_->why_past_unknown().empty())
-    left_holds_.clear();
+  if (has_peers_ || life_->start().trust != cluster::Trust::kConfirmed) left_holds_.clear();
 }
 
 void Node::inherit_holds() {

@@ -86,22 +86,19 @@ Status Node::open_gossip() {
 
 // Only the roster tells of long leases, so no client's wish raises the horizon of all slots.
 void Node::open_single() {
-  life_->forget_map();
   std::vector<Roster*> rosters;
   rosters.reserve(lcores_.size());
   for (const auto& lcore : lcores_) rosters.push_back(&lcore->engine->roster());
   const auto now = [this] { return clock_->now(); };
   horizon_ = std::make_unique<HorizonThread>(*life_, lcores_, now, SteadyInstant::long_ago,
                                              std::move(rosters));
-  if (!life_->why_past_unknown().empty()) former_rosters_.clear();
   cluster_ = std::make_unique<LocalClusterThread>(
       LocalClusterThread::Parts{*life_, lcores_, news_, options_.port.kind == "dpdk", now,
                                 [this] { return horizon_->on_disk(); },
                                 [this] { return horizon_->trouble(); }},
-      cluster::SingleStart{client_record(options_, life_->epoch()), life_->earlier_leases(),
-                           std::exchange(kept_before_, {}), std::exchange(former_rosters_, {}),
-                           life_->token_start(), life_->may_be_outdated(), life_->epochs_skipped(),
-                           widest_bound(options_)});
+      cluster::SingleStart::after(life_->start(), client_record(options_, life_->epoch()),
+                                  std::exchange(kept_before_, {}),
+                                  std::exchange(former_rosters_, {}), widest_bound(options_)));
 }
 
 Status Node::open_cluster() {
@@ -122,16 +119,16 @@ Status Node::open_with_peers() {
       {.options = options_,
        .name = name_,
        .incarnation = life_->epoch(),
-       .identity = {life_->home(), start_},
-       .map_version = life_->map_version_before(),
-       .leases_before_end_tai_ns = life_->leases_before().last(),
+       .identity = {life_->start().record.home, start_},
+       .map_version = life_->start().record.map_version,
+       .leases_before_end_tai_ns = life_->start().leases.horizon.last(),
        .tokens_end = life_->tokens_end(),
-       .unknown_leases_ns = life_->why_past_unknown().empty() ? 0 : past_options(options_).wait_ns,
+       .unknown_leases_ns = life_->start().unknown_leases.count(),
        .voters = former_peers_.voters(),
        .service = former_peers_.service(),
-       .steps = life_->steps_before(),
-       .horizon_written_ns = life_->written_before_boot(),
-       .may_be_outdated = life_->may_be_outdated(),
+       .steps = life_->start().record.written.steps,
+       .horizon_written_ns = life_->start().written_before_boot(),
+       .may_be_outdated = life_->start().record.may_be_outdated,
        .keys = cluster_keys_,
        .kept_alone = kept_before_.records,
        .kept_at_stop = kept_at_stop_,

@@ -5,6 +5,7 @@
 searches = {
   'all_faults': [50, 1000, '--faults all'],
   'predict': [50, 1000, '--faults all --predict act --advances'],
+  'mixes': [100, 4000, '--mix'],
   'copies': [100, 2000, '--copies --faults all'],
   'run': [2000, 50000, '--run'],
   'run_often': [1000, 20000, '--run --often 4'],

@@ -48,7 +48,7 @@ unit_modules = {
     'cluster': [
       ['cluster_absence', 'cluster_hand_over', 'cluster_member', 'cluster_owner', 'cluster_parts', 'cluster_peers',
        'cluster_inquiries', 'cluster_requests', 'cluster_standby', 'cluster_two_stores', 'cluster_values',
-       'cluster_succession', 'local_store', 'move_pace', 'quiet', 'single_node',
+       'cluster_succession', 'local_store', 'move_pace', 'quiet', 'single_node', 'start',
        'cluster_vouching', 'cluster_watchers', 'kept_copies', 'kept_deadlines', 'kept_formats', 'steady_time', 'token_floor'],
       [cluster_dep]],
     'hw': [

@@ -2,11 +2,17 @@
 
 #include <algorithm>
 
+#include "src/base/text_hash.hpp"
+
 namespace driftlock::client {
 namespace {
 
 bool acquires(const Operation& operation) {
   return operation.op == wire::Op::kAcquire || operation.op == wire::Op::kAcquireGroup;
+}
+
+std::uint64_t hash_of(const LockName& name) {
+  return TextHash().add(name.namespace_id).add(name.text()).value();
 }
 
 }  // namespace
@@ -212,8 +218,19 @@ bool HeldLocks::confirms_first(const Operation& operation) const {
   });
 }
 
+void HeldLocks::begin_adoption(HeldLock& held) {
+  held.adopting = true;
+  adopted_names_.insert(hash_of(name_in(held.record)));
+}
+
 bool HeldLocks::takes_up_first(const Operation& operation) const {
-  if (!acquires(operation)) return false;  // else each reclaim would go through all locks
+  if (!acquires(operation)) return false;
+  const auto was_adopted = [this](const LockName& name) {
+    return adopted_names_.contains(hash_of(name));
+  };
+  if (!was_adopted(operation.name) &&
+      std::ranges::none_of(operation.group, was_adopted, &GroupMember::name))
+    return false;
   return std::any_of(held_.begin(), held_.end(), [&](const auto& each) {
     return each.second.adopting && asks_for(operation, each.second.record);
   });

@@ -8,6 +8,7 @@
 #include <list>
 #include <memory>
 #include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -158,6 +159,11 @@ class HeldLocks {
   // Whether a requested lock must be reclaimed first: its depth at the node depends on the order of
   // the reclaim and the acquire.
   [[nodiscard]] bool takes_up_first(const Operation& operation) const;
+  void begin_adoption(HeldLock& held);
+  // Call it while no lock is being adopted.
+  void forget_adoptions() {
+    if (!adopted_names_.empty()) adopted_names_ = {};
+  }
 
   void note_release_sent(const wire::Request& record, const LocalTime& now);
   // The predicted hold time; 0 = not known.
@@ -189,6 +195,8 @@ class HeldLocks {
   std::deque<std::pair<std::uint64_t, std::uint64_t>> reissued_;
   std::deque<std::uint64_t> revoked_before_grant_;  // tokens whose grant was not known here yet
   std::deque<std::uint64_t> ended_exclusive_;       // see expect_again()
+  // Hashes of the names that were adopted lately, so that other acquires need not read all holds.
+  std::unordered_set<std::uint64_t> adopted_names_;
 };
 
 // Whether the operation asks for the lock, alone or in a group.

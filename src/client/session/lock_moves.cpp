@@ -31,7 +31,8 @@ void LockMoves::adopt(const MovingLock& lock, const LocalTime& now) {
 }
 
 void LockMoves::ask(std::uint64_t token, HeldLock& held, const LocalTime& now) {
-  held.adopting = true;
+  if (adopting_ == 0) held_.forget_adoptions();
+  held_.begin_adoption(held);
   held.adopted_by = outbox_.new_id();
   backlog_.push_back({.id = held.adopted_by, .token = token});
   ++adopting_;

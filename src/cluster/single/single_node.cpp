@@ -52,17 +52,28 @@ bool are_of_predecessor(const std::vector<FormerRoster>& rosters, std::uint32_t 
 
 class RestartTask final : public EngineTask {
  public:
-  RestartTask(SteadyInstant leases_end, std::unique_ptr<ReclaimWindow> window)
-      : leases_end_(leases_end), window_(std::move(window)) {}
+  RestartTask(SteadyInstant leases_end, RestartWindows windows)
+      : leases_end_(leases_end), windows_(std::move(windows)) {}
   [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
-    engine.follow_restart(leases_end_.ns, window_);
+    engine.follow_restart(leases_end_.ns, windows_);
     return true;
   }
 
  private:
   SteadyInstant leases_end_;
-  std::unique_ptr<ReclaimWindow> window_;
+  RestartWindows windows_;
 };
+
+// A roster that lists the carried slots in place of the listed ones.
+FormerRoster carried_part(const FormerRoster& roster) {
+  std::vector<RosterEntry> sessions;
+  if (roster.carried_slots.any()) {
+    sessions = roster.sessions;
+    sessions.append_range(roster.carried);
+  }
+  DRIFTLOCK_MARK("restarted-with-a-carried-roster", !roster.carried.empty());
+  return {.owner = roster.owner, .slots = roster.carried_slots, .sessions = std::move(sessions)};
+}
 
 // Null if the rosters list none of the lcore's slots.
 std::unique_ptr<ReclaimWindow> window_for(std::size_t lcore, std::size_t lcores,
@@ -92,6 +103,19 @@ std::unique_ptr<ReclaimWindow> window_for(std::size_t lcore, std::size_t lcores,
 
 }  // namespace
 
+SingleStart SingleStart::after(const Start& decided, NodeRecord record, KeptContent kept,
+                               std::vector<FormerRoster> rosters, Duration widest_bound) {
+  if (!decided.knows_past()) rosters.clear();
+  return {.record = std::move(record),
+          .leases = decided.leases,
+          .kept = std::move(kept),
+          .rosters = std::move(rosters),
+          .tokens = decided.tokens,
+          .may_be_outdated = decided.record.may_be_outdated,
+          .epochs_skipped = decided.epochs_skipped,
+          .widest_bound = widest_bound};
+}
+
 SingleNode::SingleNode(SingleStart start, std::vector<EngineAccess> lcores, SingleHost& host,
                        const Slicing& slicing)
     : host_(host),
@@ -101,6 +125,8 @@ SingleNode::SingleNode(SingleStart start, std::vector<EngineAccess> lcores, Sing
       node_(alone(lcores_.front().engine->options(), slicing), incarnation_of(*start_), lcores_,
             *this) {
   if (!are_of_predecessor(start_->rosters, start_->record.incarnation)) start_->rosters.clear();
+  for (std::size_t i = 0; start_->rosters.size() == lcores_.size() && i < lcores_.size(); ++i)
+    lcores_[i].engine->roster().carry(start_->rosters[i]);
   node_.hold_back(true);
 }
 
@@ -135,10 +161,13 @@ bool SingleNode::awaits_first_token(const ClockNow& now) {
 // from its own `latest`, which may have been ahead of this one's by the whole width of its bound.
 void SingleNode::await_former_sessions(const ClockNow& now) {
   const SteadyInstant ended_by = now.latest() + start_->widest_bound;
+  std::vector<FormerRoster> carried;
+  std::ranges::transform(start_->rosters, std::back_inserter(carried), carried_part);
   for (std::size_t i = 0; i < lcores_.size(); ++i) {
     const Duties& duties = **lcores_[i].duties;
     RestartTask task({start_->leases.horizon.of_all()},
-                     window_for(i, lcores_.size(), duties, start_->rosters, ended_by));
+                     {window_for(i, lcores_.size(), duties, start_->rosters, ended_by),
+                      window_for(i, lcores_.size(), duties, carried, ended_by)});
     lcores_[i].run(task);
   }
   start_.reset();

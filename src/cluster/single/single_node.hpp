@@ -15,6 +15,7 @@
 #include "src/cluster/cluster_node.hpp"
 #include "src/cluster/single/local_store.hpp"
 #include "src/cluster/single/token_start.hpp"
+#include "src/cluster/start/start.hpp"
 #include "src/lock/failover/horizon_plan.hpp"
 
 namespace driftlock::cluster {
@@ -43,6 +44,10 @@ struct SingleStart {
   // The epochs that this start has skipped only because the state directory may be outdated.
   std::uint32_t epochs_skipped = 0;
   Duration widest_bound{};  // the width beyond which the clock is LOST, and extends no lease
+
+  // Rosters count only if the node knows its past.
+  [[nodiscard]] static SingleStart after(const Start& decided, NodeRecord record, KeptContent kept,
+                                         std::vector<FormerRoster> rosters, Duration widest_bound);
 };
 
 class SingleNode final : private ClusterHost {

@@ -74,6 +74,9 @@ class ReclaimWindow {
   std::vector<std::uint32_t> holders_;  // the sessions that may hold a lock, in the same order
 };
 
+// Of a single node: for the slots that its roster has listed, and for the carried ones.
+using RestartWindows = std::array<std::unique_ptr<ReclaimWindow>, 2>;
+
 // The windows of one lcore: those of the latest failures.
 class ReclaimWindows {
  public:

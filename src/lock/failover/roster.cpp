@@ -41,6 +41,11 @@ Roster::Roster(const EngineOptions& options, const Ledger& ledger,
   lines_.reserve(due_.size());
 }
 
+void Roster::carry(const FormerRoster& former) {
+  DRIFTLOCK_ASSERT(copy_ != nullptr);
+  if (former.sessions.size() + former.carried.size() <= due_.size()) copy_->carry(former);
+}
+
 void Roster::session_began(std::uint32_t session, bool is_fixed) {
   if (!is_kept_) return;
   if (session >= lines_.size()) lines_.resize(session + 1);
@@ -64,7 +69,8 @@ void Roster::take_confirmation(Line& line) const {
   take_confirmation(line);
   if (line.count == kAskedMax && !line.has(line.key_of(key_hash, name))) {
     // If a change costs no wait, a session that asks for new names slowly can stay exact.
-    if (!line.must_wait && line.was_scanned && line.scope == Scope::kNames) {
+    if (!line.must_wait && line.was_scanned && line.scope == Scope::kNames &&
+        !has_many_claims(session)) {
       line.begin_list(Scope::kNames);
     } else {
       widen(session);
@@ -76,6 +82,7 @@ void Roster::take_confirmation(Line& line) const {
   if (!line.has(key)) {
     const bool wakes = line.count == 0 && line.scope == Scope::kNames;
     line.prints[line.count] = print_of(name);
+    line.spaces[line.count] = name.namespace_id;
     line.asked[line.count++] = key;
     if (line.next_term_us == 0) line.next_term_us = ledger_.sessions.at(session).term_us;
     make_due(session);
@@ -85,20 +92,38 @@ void Roster::take_confirmation(Line& line) const {
   return line.confirmed == line.count;
 }
 
-// Replaces the session's names by the namespaces of its claims, or its namespaces by all.
+// Too many to list them together with a new round of names.
+bool Roster::has_many_claims(std::uint32_t session) const {
+  const LockTable& locks = ledger_.locks;
+  std::uint32_t claim = locks.last_of_session(ledger_.sessions.at(session).claims);
+  for (std::size_t left = kListedLocksMax - kAskedMax; claim != kNil && left != 0; --left)
+    claim = locks.next_of_session(claim);
+  return claim != kNil;
+}
+
+// Adds the namespaces of all its claims. If they are too many, it lists none, which means all.
+void Roster::list_namespaces(SessionNews& news) const {
+  const LockTable& locks = ledger_.locks;
+  for (std::uint32_t claim = locks.last_of_session(ledger_.sessions.at(news.session).claims);
+       claim != kNil; claim = locks.next_of_session(claim)) {
+    if (news.add_namespace(locks.namespace_of(locks.lock_of(claim)))) continue;
+    news.namespace_count = 0;
+    return;
+  }
+}
+
+// Replaces the session's names by the namespaces of its claims, or its namespaces by all. It reads
+// all claims once: a session with many claims does not go back to names.
 void Roster::widen(std::uint32_t session) {
   Line& line = lines_[session];
-  const LockTable& locks = ledger_.locks;
-  bool fits = line.scope == Scope::kNames;
-  line.begin_list(Scope::kNamespaces);
-  std::size_t budget = 2 * kListedLocksMax;
-  for (std::uint32_t claim = locks.last_of_session(ledger_.sessions.at(session).claims);
-       fits && claim != kNil; claim = locks.next_of_session(claim)) {
-    const std::uint16_t space = locks.namespace_of(locks.lock_of(claim));
-    fits = budget-- != 0 && (line.has(space) || line.count < kAskedMax);
-    if (fits && !line.has(space)) line.asked[line.count++] = space;
+  if (line.scope == Scope::kNames) {
+    SessionNews found{.session = session, .lease = {}};
+    list_namespaces(found);
+    line.begin_list(Scope::kNamespaces);
+    for (const std::uint16_t space : std::span(found.namespaces).first(found.namespace_count))
+      line.asked[line.count++] = space;
+    if (line.count != 0 || ledger_.sessions.at(session).claims.empty()) return;
   }
-  if (fits) return;
   line.begin_list(Scope::kAll);
   line.asked[line.count++] = 0;
 }
@@ -242,6 +267,9 @@ SessionNews Roster::describe(std::uint32_t index) const {
     if (news.lock_count == kListedLocksMax || ++claims > kListedLocksMax) {
       news.lease.any_lock = true;
       news.lock_count = 0;
+      for (const std::uint16_t space : std::span(line.spaces).first(line.count))
+        static_cast<void>(news.add_namespace(space));
+      list_namespaces(news);
     } else if (std::ranges::find(asked, lock) == asked.end()) {
       news.locks[news.lock_count++] = lock;
     }

@@ -38,6 +38,10 @@ class Roster {
   // False if the node has no standby: then everything is admitted, and nothing is told.
   [[nodiscard]] bool is_kept() const { return is_kept_; }
 
+  // At a single node, before any session begins: passes the previous incarnation's roster on to the
+  // next one, for the slots that this one has not listed by then.
+  void carry(const FormerRoster& former);
+
   // `is_fixed`: its client never renews.
   void session_began(std::uint32_t session, bool is_fixed = false);
   // Its state or its lease end has changed in a way that its entry does not allow for.
@@ -109,17 +113,18 @@ class Roster {
     std::uint8_t wakes = 0;        // times that it had to wait when it was quiet
     std::uint16_t calm_scans = 0;  // since it last asked for a lock
     bool is_fixed = false;
-    bool was_scanned = false;                      // since the first of `asked`
-    std::array<std::uint64_t, kAskedMax> asked{};  // see key_of()
-    std::array<LockPrint, kAskedMax> prints{};     // of the names in `asked`
-    std::uint64_t news = 0;                        // number of the last news about this session
-    std::uint64_t digest = 0;                      // of the locks that it was last listed with
-    std::uint32_t term_us = 0;                     // confirmed; 0: the disk allows for no renewal
-    std::uint32_t next_term_us = 0;                // listed, and perhaps not confirmed
-    bool must_wait = false;                        // for the confirmation of its news
-    bool is_due = false;                           // in the ring `due_`
-    bool is_listed = false;                        // by the copy or by the last news
-    bool is_in_news = false;                       // the last news lists it
+    bool was_scanned = false;                       // since the first of `asked`
+    std::array<std::uint64_t, kAskedMax> asked{};   // see key_of()
+    std::array<LockPrint, kAskedMax> prints{};      // of the names in `asked`
+    std::uint64_t news = 0;                         // number of the last news about this session
+    std::uint64_t digest = 0;                       // of the locks that it was last listed with
+    std::uint32_t term_us = 0;                      // confirmed; 0: the disk allows for no renewal
+    std::uint32_t next_term_us = 0;                 // listed, and perhaps not confirmed
+    bool must_wait = false;                         // for the confirmation of its news
+    bool is_due = false;                            // in the ring `due_`
+    bool is_listed = false;                         // by the copy or by the last news
+    bool is_in_news = false;                        // the last news lists it
+    std::array<std::uint16_t, kAskedMax> spaces{};  // the namespaces of the names in `asked`
 
     [[nodiscard]] std::uint64_t key_of(std::uint64_t key_hash, const LockKey& name) const {
       return scope == Scope::kNames ? key_hash : scope == Scope::kAll ? 0 : name.namespace_id;
@@ -140,6 +145,8 @@ class Roster {
   }
   void take_confirmation(Line& line) const;
   [[nodiscard]] bool ask(std::uint32_t session, std::uint64_t key_hash, const LockKey& name);
+  [[nodiscard]] bool has_many_claims(std::uint32_t session) const;
+  void list_namespaces(SessionNews& news) const;
   void widen(std::uint32_t session);
   void make_due(std::uint32_t session);
   void work();

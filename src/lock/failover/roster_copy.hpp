@@ -28,6 +28,10 @@ struct FormerRoster {
   RosterOwner owner;
   std::bitset<kSlotCount> slots;
   std::vector<RosterEntry> sessions;
+  // Slots that it had not listed yet, because it still awaited clients of its own predecessor.
+  // Those clients may hold locks there, and so may `sessions`.
+  std::bitset<kSlotCount> carried_slots{};
+  std::vector<RosterEntry> carried{};
 };
 
 class RosterCopy {
@@ -38,6 +42,8 @@ class RosterCopy {
 
   RosterCopy(const RosterOwner& owner, Grow grow);
 
+  // Before any put(). It takes a cell for each of the former roster's entries.
+  void carry(const FormerRoster& former);
   // `now_ns`: the steady time, at the earliest.
   void put(SessionNews news, Nanoseconds now_ns);
   void put(const ListedSlots& listed);
@@ -46,11 +52,13 @@ class RosterCopy {
   [[nodiscard]] static std::optional<FormerRoster> read(std::span<const std::byte> bytes);
 
  private:
+  void write_cell(std::uint32_t cell, const SessionNews& news);
   void write(std::size_t offset, const void* value, std::size_t bytes);
   void set_tag(std::uint32_t tag);
 
   const Grow grow_;
   std::span<std::byte> memory_;  // empty: the copy is given up
+  std::uint32_t carried_ = 0;
 };
 
 }  // namespace driftlock

@@ -2,9 +2,11 @@
 // thread, and go on to the other nodes or to the disk.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <bitset>
 #include <cstdint>
+#include <span>
 #include <variant>
 #include <vector>
 
@@ -49,6 +51,14 @@ struct SessionNews {
   std::array<LockPrint, kListedLocksMax> locks{};
 
   [[nodiscard]] bool empty() const { return !lease.any_lock && lock_count == 0; }
+  // False if there is no room for it.
+  [[nodiscard]] bool add_namespace(std::uint16_t id) {
+    const auto listed = std::span(namespaces).first(namespace_count);
+    if (std::ranges::find(listed, id) != listed.end()) return true;
+    if (namespace_count == kAskedMax) return false;
+    namespaces[namespace_count++] = id;
+    return true;
+  }
   [[nodiscard]] RosterEntry entry() const {
     return {lease,
             {locks.begin(), locks.begin() + lock_count},

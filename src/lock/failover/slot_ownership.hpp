@@ -82,20 +82,20 @@ class SlotOwnership {
   [[nodiscard]] Nanoseconds earlier_leases_end() const { return as_set(ready_after_ns_); }
   // Until then, their leases keep more than some named locks from being granted.
   [[nodiscard]] Nanoseconds any_lock_until() const {
-    return as_set(restart_ == nullptr ? ready_after_ns_
-                                      : std::min(ready_after_ns_, restart_->any_lock_until()));
+    return restart_end(&ReclaimWindow::any_lock_until);
   }
   // Until then, their leases keep some lock from being granted. Long leases do not count.
   [[nodiscard]] Nanoseconds ready_after() const {
-    return as_set(restart_ == nullptr ? ready_after_ns_
-                                      : std::min(ready_after_ns_, restart_->some_lock_until()));
+    return restart_end(&ReclaimWindow::some_lock_until);
   }
-  // A single node has joined. `window`, if any, is the only one that it ever opens.
-  void follow_restart(Nanoseconds earlier_leases_end_ns, const ReclaimWindow* window) {
+  // A single node has joined. These are the only windows that it ever opens.
+  void follow_restart(Nanoseconds earlier_leases_end_ns, const RestartWindows& windows) {
     ready_after_ns_ = earlier_leases_end_ns;
-    restart_ = window;
+    restart_ = {windows[0].get(), windows[1].get()};
   }
-  [[nodiscard]] bool awaits_former_sessions() const { return restart_ != nullptr; }
+  [[nodiscard]] bool awaits_former_sessions() const {
+    return restart_[0] != nullptr || restart_[1] != nullptr;
+  }
   // Stops granting permanently, because the node's record of earlier leases is wrong.
   void stop_granting() { stopped_ = true; }
 
@@ -171,6 +171,13 @@ class SlotOwnership {
   [[nodiscard]] const Unreachable& unreachable() const { return unreachable_; }
 
  private:
+  [[nodiscard]] Nanoseconds restart_end(Nanoseconds (ReclaimWindow::*until)() const) const {
+    Nanoseconds end_ns = awaits_former_sessions() ? kLongAgo : kNever;
+    for (const ReclaimWindow* window : restart_) {
+      if (window != nullptr) end_ns = std::max(end_ns, (window->*until)());
+    }
+    return as_set(std::min(ready_after_ns_, end_ns));
+  }
   static constexpr SlotDuty kForeign{};  // used until duties are set
   static constexpr SlotDuty kReturned{DutyState::kMoving, false, 0, kLongAgo, 0};
 
@@ -199,7 +206,7 @@ class SlotOwnership {
   const SlotDuty every_slot_;  // of an engine without duties
   const SlotDuty* same_duty_;  // if all slots have the same duty, which saves hashing the name
   Nanoseconds ready_after_ns_;
-  const ReclaimWindow* restart_ = nullptr;
+  std::array<const ReclaimWindow*, 2> restart_{};
   const Duties* duties_ = nullptr;
   std::bitset<kSlotCount> returned_;  // had other owners meanwhile: to be emptied
   TokenCounter tokens_;

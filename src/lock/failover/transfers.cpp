@@ -39,7 +39,6 @@ bool Transfers::describe(std::uint32_t lock, std::uint32_t holder, HandedClaim& 
 }
 
 std::uint32_t Transfers::stand_in_for(std::uint64_t client_id, Nanoseconds end_ns) {
-  if (ledger_.keyring.find(client_id) == nullptr) return kNil;  // the nodes' key files differ
   const bool scarce = stand_ins_.size() >= kEndsApartMax ||
                       ledger_.sessions.active() > ledger_.sessions.capacity() / 2;
   for (StandIn& each : stand_ins_) {
@@ -98,15 +97,11 @@ void Transfers::follow_duties() {
 // A client that released its lock while it moved says so to the current owner, too.
 std::uint32_t Transfers::find(std::uint32_t lock, std::uint64_t token,
                               std::uint64_t client_id) const {
-  const std::uint64_t newest = former_tokens_.newest(token);
-  for (std::uint32_t i = ledger_.locks.first_holder(lock); i != kNil;
-       i = ledger_.locks.next_holder(i)) {
-    const Claim& holder = ledger_.locks.claim(i);
-    const Session& session = ledger_.sessions.at(holder.session);
-    if ((holder.token == token || holder.token == newest) && !session.has_client() &&
-        !ledger_.is_keepers(holder) && session.client_id == client_id) {
-      return i;
-    }
+  for (const std::uint64_t each : {token, former_tokens_.newest(token)}) {
+    const std::uint32_t holder = ledger_.holder_under(lock, each);
+    if (holder == kNil) continue;
+    const Session& session = ledger_.sessions.at(ledger_.locks.claim(holder).session);
+    if (!session.has_client() && session.client_id == client_id) return holder;
   }
   return kNil;
 }

@@ -15,11 +15,24 @@ bool have_one_name(const StoredHold& stored, const LockKey& name) {
   return stored.namespace_id == name.namespace_id && stored.key.view() == as_text(name.key);
 }
 
+// The token of the name's record, or else a free one. 0 if other names have all of them.
+std::uint64_t size_token_for(const LockKey& name, const Ledger& ledger) {
+  std::uint64_t free_token = 0;
+  for (std::uint64_t choice = kSizeTokens; choice-- > 0;) {
+    const std::uint64_t token = size_token_of(print_of(name), choice);
+    const KeptHold* const record = ledger.kept.find(token);
+    if (record != nullptr && have_one_name(record->stored, name)) return token;
+    if (record == nullptr) free_token = token;
+  }
+  return free_token;
+}
+
 }  // namespace
 
 void KeptLocks::store_size(const LockKey& name, std::uint16_t size, std::uint16_t before,
                            const ClockReading& now) {
-  const std::uint64_t token = size_token_of(print_of(name));
+  const std::uint64_t token = size_token_for(name, ledger_);
+  if (token == 0) return;
   KeptHold* record = ledger_.kept.find(token);
   if (record == nullptr) {
     if (!is_within_quota(name.namespace_id) || !has_room(name.namespace_id)) return;
@@ -30,7 +43,7 @@ void KeptLocks::store_size(const LockKey& name, std::uint16_t size, std::uint16_
     if (record = add(stored); record == nullptr) return;
   }
   StoredHold& stored = record->stored;
-  if (!have_one_name(stored, name) || (stored.permits == size && !record->is_deleted)) return;
+  if (stored.permits == size && !record->is_deleted) return;
   stored.permits = size;
   stored.permits_max = std::max({stored.permits_max, size, before});
   record->is_deleted = false;

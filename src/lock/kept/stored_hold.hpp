@@ -18,9 +18,11 @@ namespace driftlock {
 // The least number of epochs that a node skips if the store may have lost changes.
 inline constexpr std::uint32_t kEpochGapMin = 256;
 
-// The token of a lock's size record. It is in epoch 0, in which no hold is granted.
-[[nodiscard]] constexpr std::uint64_t size_token_of(LockPrint lock) {
-  return std::uint64_t{lock} + 1;
+// Names may share a print, so a lock's size record has one of this many tokens.
+inline constexpr std::uint64_t kSizeTokens = 4;
+// They are in epoch 0, in which no hold is granted.
+[[nodiscard]] constexpr std::uint64_t size_token_of(LockPrint lock, std::uint64_t choice) {
+  return (choice << 32U) + lock + 1;
 }
 
 struct StoredHold {
@@ -42,7 +44,8 @@ struct StoredHold {
 
   [[nodiscard]] LockKey name() const { return {namespace_id, key.bytes()}; }
   [[nodiscard]] bool is_size() const {
-    return token <= size_token_of(UINT32_MAX) && token == size_token_of(print_of(name()));
+    return token <= size_token_of(UINT32_MAX, kSizeTokens - 1) &&
+           static_cast<LockPrint>(token - 1) == print_of(name());
   }
 };
 

@@ -133,10 +133,10 @@ void LockOperations::make_room(std::uint32_t lock, std::uint64_t token, std::uin
   // another client holds under a higher token. The higher token wins, except in a semaphore, which
   // has room for both.
   if (locks.lock(lock).permits_max != kRwPermits) return;
-  for (std::uint32_t i = locks.first_holder(lock); i != kNil;) {
+  for (std::uint32_t i = locks.first_holder(lock);
+       i != kNil && locks.lock(lock).permits_used + wanted > kRwPermits;) {
     const std::uint32_t next = locks.next_holder(i);
-    const bool in_the_way = locks.lock(lock).permits_used + wanted > kRwPermits;
-    if (in_the_way && locks.claim(i).token < token) {
+    if (locks.claim(i).token < token) {
       if (locks.claim(i).granted_early()) claims_.early.forget(i);
       ledger_.kept.stop_keeping(locks.claim(i).token);
       claims_.holds.revoke(i);

@@ -26,9 +26,10 @@ class ClientUse {
   }
   void session_ended(std::uint32_t session) { --of(session).sessions; }
   // For a session that keeps a client's imported holds. It does not count against the session
-  // quota, because the client must be able to open a session to reclaim them.
+  // quota, because the client must be able to open a session to reclaim them. The client's key may
+  // be revoked, or unknown here.
   void session_stands_in(std::uint32_t session, std::uint64_t client_id) {
-    client_of_[session] = static_cast<std::uint32_t>(keyring_.position(client_id));
+    client_of_[session] = account_of(client_id);
   }
   // The account of a client. All clients that this node does not know share one.
   [[nodiscard]] std::uint32_t account_of(std::uint64_t client_id) const {

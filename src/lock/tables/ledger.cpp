@@ -15,10 +15,12 @@ bool is_interruption(HoldStep how) {
 }  // namespace
 
 const KeptHold* Ledger::size_record_of(std::uint32_t lock) const {
-  const KeptHold* const record =
-      kept.any() ? kept.find(size_token_of(print_of_lock(lock))) : nullptr;
-  const bool is_its = record != nullptr && locks.hash(record->stored.name()) == locks.hash_of(lock);
-  return is_its ? record : nullptr;
+  for (std::uint64_t choice = 0; kept.any() && choice < kSizeTokens; ++choice) {
+    const KeptHold* const record = kept.find(size_token_of(print_of_lock(lock), choice));
+    if (record != nullptr && locks.hash(record->stored.name()) == locks.hash_of(lock))
+      return record;
+  }
+  return nullptr;
 }
 
 // A record that is not inherited belongs to the semaphore's last use.
@@ -39,10 +41,8 @@ const KeptHold* Ledger::size_record_of(std::uint32_t lock) const {
 }
 
 std::uint32_t Ledger::holder_under(std::uint32_t lock, std::uint64_t token) const {
-  for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) {
-    if (locks.claim(i).token == token) return is_keepers(locks.claim(i)) ? kNil : i;
-  }
-  return kNil;
+  const std::uint32_t holder = locks.holder_with(lock, token);
+  return holder != kNil && !is_keepers(locks.claim(holder)) ? holder : kNil;
 }
 
 std::uint32_t Ledger::add_earlier_holder(std::uint32_t lock, std::uint32_t session,

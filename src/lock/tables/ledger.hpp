@@ -144,7 +144,7 @@ class Ledger {
     note_step(claim, HoldStep::kUpgraded);
     if (KeptHold* const hold = kept.find(locks.claim(claim).token)) kept.set_due(*hold, kLongAgo);
     sessions.at(locks.claim(claim).session).holds -= digest_of_hold(locks.claim(claim).token);
-    locks.claim(claim).token = token;
+    locks.change_token(claim, token);
     begin_use(claim, HoldStep::kReissued, waited_us);
   }
   void note_step(std::uint32_t claim, HoldStep step, std::uint32_t waited_us = 0) {
@@ -178,7 +178,8 @@ class Ledger {
   }
   [[nodiscard]] std::uint32_t holder_of(std::uint32_t lock, std::uint32_t session,
                                         std::uint64_t token) const {
-    return locks.holder_of(lock, session, sessions.at(session).claims, token);
+    const std::uint32_t holder = locks.holder_with(lock, token);
+    return holder != kNil && locks.claim(holder).session == session ? holder : kNil;
   }
 
   // The hold with this token in any session but the keeper's, or kNil.

@@ -10,6 +10,7 @@ LockTable::LockTable(const Limits& limits, std::uint32_t sessions_max,
       locks_(limits.locks_max, memory),
       claims_(limits.claims_max, memory),
       crowds_(limits.claims_max, memory),
+      pooled_holders_(limits.claims_max, memory),
       lists_(limits.locks_max + limits.claims_max, sessions_max, memory),
       keys_(limits.long_keys_max, memory),
       index_(limits.locks_max, memory),
@@ -148,6 +149,7 @@ void LockTable::unlink_session(std::uint32_t index, ClaimList& of_session) {
     index = allocate_claim(lock_index);
     if (index == kNil) return kNil;
     link_holder(index);
+    pooled_holders_.insert(token, index - locks_max_);
     count_claims(lock_index, +1);
   }
   Claim& holder = claim(index);
@@ -252,6 +254,7 @@ void LockTable::unlink_holder(std::uint32_t index) {
   lock.permits_used = static_cast<std::uint16_t>(lock.permits_used - holder.permits);
   if (index < locks_max_) return;
   const PooledClaim& other = pooled(index);
+  pooled_holders_.erase(other.token, index - locks_max_);
   if (other.lock_previous != kNil) {
     pooled(other.lock_previous).lock_next = other.lock_next;
   } else {
@@ -291,33 +294,31 @@ std::uint32_t LockTable::first_holder(std::uint32_t lock) const {
   return locks_[lock].first.vacant() ? others_of(lock) : lock;
 }
 
-template <typename Match>
-std::uint32_t LockTable::search_holder(std::uint32_t lock, const ClaimList& of_session,
-                                       Match&& match) const {
+std::uint32_t LockTable::holder_of(std::uint32_t lock, std::uint32_t session,
+                                   const ClaimList& of_session) const {
   std::uint32_t of_lock = first_holder(lock);
-  if (of_lock == kNil || match(claim(of_lock))) return of_lock;
-  std::uint32_t own = last_of_session(of_session);
-  while (own != kNil) {
-    if (lock_of(own) == lock && claim(own).holds() && match(claim(own))) return own;
+  if (of_lock == kNil || claim(of_lock).session == session) return of_lock;
+  for (std::uint32_t own = last_of_session(of_session); own != kNil; own = next_of_session(own)) {
+    if (lock_of(own) == lock && claim(own).holds()) return own;
     of_lock = next_holder(of_lock);
-    if (of_lock == kNil) return kNil;
-    if (match(claim(of_lock))) return of_lock;
-    own = next_of_session(own);
+    if (of_lock == kNil || claim(of_lock).session == session) return of_lock;
   }
   return kNil;
 }
 
-std::uint32_t LockTable::holder_of(std::uint32_t lock, std::uint32_t session,
-                                   const ClaimList& of_session) const {
-  return search_holder(lock, of_session,
-                       [&](const Claim& claim) { return claim.session == session; });
+std::uint32_t LockTable::pooled_holder_with(std::uint32_t lock, std::uint64_t token) const {
+  const std::uint32_t found = pooled_holders_.find(token, [&](std::uint32_t each) {
+    return claims_[each].token == token && claims_[each].lock == lock;
+  });
+  return found == kNil ? kNil : locks_max_ + found;
 }
 
-std::uint32_t LockTable::holder_of(std::uint32_t lock, std::uint32_t session,
-                                   const ClaimList& of_session, std::uint64_t token) const {
-  return search_holder(lock, of_session, [&](const Claim& claim) {
-    return claim.session == session && claim.token == token;
-  });
+void LockTable::change_token(std::uint32_t holder, std::uint64_t token) {
+  if (holder >= locks_max_) {
+    pooled_holders_.erase(claim(holder).token, holder - locks_max_);
+    pooled_holders_.insert(token, holder - locks_max_);
+  }
+  claim(holder).token = token;
 }
 
 }  // namespace driftlock

@@ -22,6 +22,7 @@
 #include "src/lock/tables/claim_reserve.hpp"
 #include "src/lock/tables/key_index.hpp"
 #include "src/lock/tables/key_store.hpp"
+#include "src/lock/tables/token_index.hpp"
 
 namespace driftlock {
 
@@ -204,13 +205,17 @@ class LockTable {
   // Unlinks and frees; a holder's permits go back to the lock. Does not erase the lock.
   void remove_claim(std::uint32_t claim, ClaimList& of_session);
 
-  // The holder's claim of the session on `lock`, kNil if none; with a token, that very claim. Looks
-  // through the lock's holders and the session's claims in step, so that the shorter list decides
-  // the cost.
+  // A claim by which the session holds `lock`, kNil if none. Looks through the lock's holders and
+  // the session's claims in step, so that the shorter list decides the cost.
   [[nodiscard]] std::uint32_t holder_of(std::uint32_t lock, std::uint32_t session,
                                         const ClaimList& of_session) const;
-  [[nodiscard]] std::uint32_t holder_of(std::uint32_t lock, std::uint32_t session,
-                                        const ClaimList& of_session, std::uint64_t token) const;
+  // The lock's holder with that token, kNil if none.
+  [[nodiscard]] std::uint32_t holder_with(std::uint32_t lock, std::uint64_t token) const {
+    const LockRecord& record = locks_[lock];
+    if (record.first.token == token && !record.first.vacant()) return lock;
+    return record.crowd == kNil ? kNil : pooled_holder_with(lock, token);
+  }
+  void change_token(std::uint32_t holder, std::uint64_t token);
   // A session's claims, newest first, in no order once some were removed.
   [[nodiscard]] std::uint32_t last_of_session(const ClaimList& of_session) const {
     return lists_.last(of_session);
@@ -274,9 +279,7 @@ class LockTable {
   void prefetch_claim(std::uint32_t index) const {
     if (index != kNil) prefetch(&claim(index));
   }
-  template <typename Match>
-  [[nodiscard]] std::uint32_t search_holder(std::uint32_t lock, const ClaimList& of_session,
-                                            Match&& match) const;
+  [[nodiscard]] std::uint32_t pooled_holder_with(std::uint32_t lock, std::uint64_t token) const;
   [[nodiscard]] std::uint32_t allocate_claim(std::uint32_t lock);
   void count_claims(std::uint32_t lock, int change);
   [[nodiscard]] Crowd& crowd_at(std::uint32_t lock);
@@ -292,6 +295,7 @@ class LockTable {
   std::pmr::vector<LockRecord> locks_;
   std::pmr::vector<PooledClaim> claims_;
   std::pmr::vector<Crowd> crowds_;  // as many as pooled claims: each has one at least
+  TokenIndex pooled_holders_;
   ClaimLists lists_;
   KeyStore keys_;
   KeyIndex index_;

@@ -2,7 +2,7 @@
 #include <sched.h>
 
 #include "hw/net/socket_port.hpp"
-#include "hw/os/cpu_quota.hpp"
+#include "hw/os/control_group.hpp"
 #include "hw/os/interface.hpp"
 #include "hw/os/monotonic_time.hpp"
 #include "src/node/lcore/busy_spell.hpp"

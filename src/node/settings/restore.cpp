@@ -83,7 +83,7 @@ class Restorer {
   // The keys come last: a node must not accept them without their revocations.
   [[nodiscard]] Status restore(Nanoseconds unix_ns) {
     const Result<std::unique_ptr<Life>> life =
-        Life::begin(directory_, 1, "", {.wait_ns = 1, .in_cluster = true});
+        Life::begin({directory_}, {.unknown_wait = Duration(1), .in_cluster = true});
     if (!life.ok()) return life.error();
     Status status = life.value()->go_on_above(backup_.epoch_for_restore(unix_ns),
                                               backup_.tokens_end_for_restore());

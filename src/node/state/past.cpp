@@ -17,7 +17,7 @@ std::uint64_t token_at_unix(Nanoseconds unix_ns) {
 }
 
 // Written in place without fsync, because the trace counts only until a reboot.
-void write_trace(const std::string& path, const PastTrace& trace) {
+void write_trace(const std::string& path, const cluster::PastTrace& trace) {
   constexpr std::size_t kBytes = 128;
   std::string text = std::to_string(trace.epoch) + " " + std::to_string(trace.serial) + " " +
                      std::to_string(trace.leases_up_ns) + " " + trace.boot + " " +
@@ -30,15 +30,15 @@ void write_trace(const std::string& path, const PastTrace& trace) {
   close(file);
 }
 
-std::optional<PastTrace> read_trace(const std::string& path, const std::string& boot) {
+std::optional<cluster::PastTrace> read_trace(const std::string& path) {
   struct stat status {};
   if (lstat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode) || status.st_uid != geteuid())
     return std::nullopt;
-  PastTrace trace;
+  cluster::PastTrace trace;
   std::ifstream(path) >> trace.epoch >> trace.serial >> trace.leases_up_ns >> trace.boot >>
       trace.tokens_end >> trace.has_records;
   if (trace.tokens_end == 0) trace.tokens_end = tokens_end_of(trace.epoch);  // an earlier release
-  return !boot.empty() && trace.boot == boot ? std::optional(trace) : std::nullopt;
+  return trace;
 }
 
 }  // namespace driftlock

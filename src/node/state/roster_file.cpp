@@ -21,7 +21,7 @@ std::string roster_path(const std::string& stem, std::size_t lcore) {
 RosterFile::RosterFile(const std::string& stem, std::size_t lcore, const RosterOwner& owner,
                        std::uint32_t sessions_max)
     : file_(open(roster_path(stem, lcore).c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)),
-      mapped_bytes_(RosterCopy::bytes_for(sessions_max)),
+      mapped_bytes_(RosterCopy::bytes_for(2 * sessions_max)),  // half of them for carried entries
       map_(mmap(nullptr, mapped_bytes_, PROT_READ | PROT_WRITE, MAP_SHARED, file_.get(), 0)),
       copy_(owner, std::bind_front(&RosterFile::grow, this)) {}
 

@@ -27,8 +27,8 @@ HorizonThread::HorizonThread(Life& life, const Lcores& lcores, std::function<Clo
       lcores_(lcores),
       now_(std::move(now)),
       needed_(std::move(needed)),
-      steady_(life.steps_before()),
-      plan_(kSteps, life.earlier_leases(), std::move(rosters)),
+      steady_(life.start().record.written.steps),
+      plan_(kSteps, life.start().leases, std::move(rosters)),
       on_disk_(plan_.usual()) {}
 
 HorizonThread::~HorizonThread() {
@@ -72,8 +72,10 @@ std::string HorizonThread::trouble() const {
 // The disk has times of day.
 Status HorizonThread::write(const LeaseHorizon& horizon, const ClockReading& now, bool ended) {
   recorded_steps_ = steady_.recent();
-  life_.note_clock(now.tai.latest, recorded_steps_);
-  return life_.record_horizon(horizon.later_by(now.jumped_ahead_ns), now.tai.earliest, ended);
+  return life_.record_horizon(
+      horizon.later_by(now.jumped_ahead_ns),
+      {.earliest_ns = now.tai.earliest, .latest_ns = now.tai.latest, .steps = recorded_steps_},
+      ended);
 }
 
 void HorizonThread::turn() {

@@ -38,7 +38,7 @@ class LocalClusterThread final : public ClusterThread, private cluster::SingleHo
   void log(const cluster::Note& note) override;
   [[nodiscard]] SteadyInstant disk_horizon() const override { return parts_.disk_horizon(); }
   [[nodiscard]] bool record_fallback(TaiInstant horizon, TaiInstant now) override {
-    return parts_.life.record_standby(horizon.ns, now.ns).ok();
+    return parts_.life.record_fallback_horizon(horizon, now).ok();
   }
   void remember(const cluster::Remembered& past) override { parts_.life.remember(past); }
 

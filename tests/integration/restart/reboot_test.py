@@ -14,7 +14,7 @@ HOUR_NS = 3600 * 10**9
 def reboot(service, clock_ahead_ns=0):
     """Returns what the node's next start needs in front. The times in its record move instead of the clock."""
     life = service.folder / "n1/life"
-    record = re.sub(r"place \w", "place x", re.sub(r" locked \d+", "", life.read_text()))
+    record = re.sub(r"place \w", "place x", re.sub(r" (locked|check) \w+", "", life.read_text()))
     life.write_text(re.sub(r"\b(?<!tokens )(?<!home )\d{19}\b", lambda at: str(int(at[0]) - clock_ahead_ns), record))
     (service.folder / "n1.sock.past").unlink()
     for roster in service.folder.glob("lease-horizon-*"):

@@ -194,6 +194,7 @@ void Cluster::start_again(std::uint32_t node) {
     places_[node].node->crash();
     crashed(node);
   }
+  places_[node].node->decide_start();
   places_[node].node->start();
   started(node);
 }

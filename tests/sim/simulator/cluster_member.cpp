@@ -21,7 +21,7 @@ cluster::NodeRecord record_of(cluster::NodeId id, const MemberPlan& plan, const 
   record.gossip_ipv4 = endpoint.ipv4;
   record.gossip_port = 4781;
   record.incarnation = node.epoch();
-  record.horizon_tai_ns = node.leases_before().horizon.last();
+  record.horizon_tai_ns = node.started().leases.horizon.last();
   return record;
 }
 
@@ -39,7 +39,6 @@ SimMember::SimMember(Events& events, SimNode& node, Monitor& monitor, SimStore& 
       random_(random),
       id_(static_cast<cluster::NodeId>(plan.index + 1)),
       identities_(Random(random_).next(), 2),  // of a copy: the seed's other choices stay
-      home_(identities_.next()),
       thread_(events, node, Random(random_.next(), 1)) {}
 
 void SimMember::trace(const std::string& line) const {
@@ -61,19 +60,18 @@ void SimMember::started() {
   thread_.begin_life();
   duties_.reset();
   seen_duties_ = nullptr;
-  const cluster::Identity identity{home_ + node_.boot(), identities_.next()};
+  const cluster::Start& start = node_.started();
+  const cluster::Identity identity{start.record.home, identities_.next()};
   const cluster::EngineAccess lcore{node_.engine(), &node_.counters(), &duties_,
                                     [this](EngineTask& task) { run_on_lcore(task); }};
   ClusterHost& host = *this;
-  // As in the daemon, the service counts as new at the first start only.
-  const cluster::Remembered& past = node_.remembered();
-  const bool is_doubted = std::exchange(has_started_, true) && past.map_version == 0;
   cluster_node_.emplace(
       plan_.options,
-      cluster::Incarnation{record_of(id_, plan_, node_), identity, past.epoch, past.map_version,
-                           past.tokens_end, is_doubted ? plan_.options.member.term_default_ns : 0,
-                           voters_, node_.steps_before(), node_.written_before_boot(),
-                           node_.may_be_outdated(), false, service_},
+      cluster::Incarnation{record_of(id_, plan_, node_), identity, start.epoch - 1,
+                           start.record.map_version, start.record.tokens_end,
+                           start.unknown_leases.count(), voters_, start.record.written.steps,
+                           start.written_before_boot(), start.record.may_be_outdated, false,
+                           service_},
       std::vector{lcore}, host);
   store_.watch(plan_.index, thread_.life());
   blocked_ = false;

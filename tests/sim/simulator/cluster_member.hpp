@@ -32,11 +32,9 @@ class SimMember final : private cluster::ClusterHost {
   // The node has started, or is gone.
   void started();
   void crashed();
-  // As SimNode::snapshot().
+  // The returned function puts the present files back, while the node is down.
   [[nodiscard]] std::function<void()> snapshot() {
-    return [this, disk = std::tuple(has_started_, voters_, service_)] {
-      std::tie(has_started_, voters_, service_) = disk;
-    };
+    return [this, disk = std::tuple(voters_, service_)] { std::tie(voters_, service_) = disk; };
   }
   // Called if the daemon has ended by itself and is to be started again.
   void on_end(std::function<void()> ended) { ended_ = std::move(ended); }
@@ -108,8 +106,6 @@ class SimMember final : private cluster::ClusterHost {
   ClockReading turn_began_;
   Random identities_;
   // On disk.
-  std::uint64_t home_;
-  bool has_started_ = false;
   cluster::Voters voters_;
   std::uint64_t service_ = 0;
 

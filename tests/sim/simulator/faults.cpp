@@ -174,6 +174,13 @@ const char* to_string(FaultKind kind) {
   return kKinds[static_cast<std::size_t>(kind)].name;
 }
 
+bool can_happen(FaultKind kind, const SimOptions& options) {
+  const bool of_cluster = kind >= kFirstOfCluster && kind != FaultKind::kNodeSetBack;
+  const bool of_any =
+      kind < kFirstOfCluster || kind >= FaultKind::kSourceStep || kind == FaultKind::kDiskStall;
+  return of_any || of_cluster == (options.nodes > 1);
+}
+
 std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients) {
   if (options.compare) return plan_compared_faults(options);
   if (options.survive) return plan_survived_faults(options);
@@ -182,10 +189,7 @@ std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients)
   Random of_nodes(options.seed, 7);
   const double seconds = static_cast<double>(options.duration_ns) / 1e9;
   for (const Kind& kind : kKinds) {
-    const bool of_cluster = kind.kind >= kFirstOfCluster && kind.kind != FaultKind::kNodeSetBack;
-    const bool of_any = kind.kind < kFirstOfCluster || kind.kind >= FaultKind::kSourceStep ||
-                        kind.kind == FaultKind::kDiskStall;
-    if (!of_any && of_cluster != (options.nodes > 1)) continue;
+    if (!can_happen(kind.kind, options)) continue;
     const bool in = random.chance(0.6) || options.often > 1;
     if (!options.faults[static_cast<std::size_t>(kind.kind)] || !in) continue;
     if (kind.kind == FaultKind::kNodeLies && options.nodes < 3) continue;  // nobody could tell

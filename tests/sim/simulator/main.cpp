@@ -6,6 +6,7 @@
 #include <set>
 
 #include "src/base/mark.hpp"
+#include "src/base/text_lists.hpp"
 #include "tests/sim/simulator/mutation.hpp"
 #include "tests/sim/simulator/runner.hpp"
 
@@ -35,24 +36,10 @@ struct Arguments {
   SimOptions options;
 };
 
-std::vector<std::string> split(const std::string& text) {
-  std::vector<std::string> parts;
-  std::string part;
-  for (const char c : text + ",") {
-    if (c != ',') {
-      part.push_back(c);
-    } else if (!part.empty()) {
-      parts.push_back(std::move(part));
-      part.clear();
-    }
-  }
-  return parts;
-}
-
 bool parse_faults(const std::string& text, SimOptions& options) {
   options.faults.fill(text == "all");
   if (text == "all" || text == "none") return true;
-  for (const std::string& name : split(text)) {
+  for (const std::string& name : split(text, ',')) {
     const bool up_to = name.starts_with("..");  // new kinds come last, and leave such a run alone
     bool known = false;
     for (std::size_t i = 0; i < kFaultKinds; ++i) {
@@ -73,7 +60,21 @@ int mutation_index(const std::string& name) {
   return -1;
 }
 
+// The arguments that a seed of --mix stands for.
+Arguments spelled_out(Arguments arguments, std::uint64_t seed) {
+  arguments.options.seed = seed;
+  arguments.options = draw_mix(arguments.options);
+  arguments.duration_s = static_cast<double>(arguments.options.duration_ns) / 1e9;
+  std::vector<std::string> names;
+  for (std::size_t i = 0; i < kFaultKinds; ++i) {
+    if (arguments.options.faults[i]) names.emplace_back(to_string(static_cast<FaultKind>(i)));
+  }
+  arguments.faults = joined(names, ",");
+  return arguments;
+}
+
 std::string replay(const Arguments& arguments, std::uint64_t seed) {
+  if (arguments.options.is_mix) return replay(spelled_out(arguments, seed), seed);
   std::string line =
       "driftlock-sim --seed " + std::to_string(seed) + " --faults " + arguments.faults;
   char duration[32];
@@ -273,6 +274,8 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--often", options.often, "times as many faults, and every kind in every seed")
       ->check(CLI::Range(1, 100));
+  app.add_flag("--mix", options.is_mix,
+               "the seed draws a few kinds of fault, how often they come, the nodes and the modes");
   app.add_option("--keep", arguments.keep, "of one seed's faults, inject only these numbers; none");
   app.add_option("--reach", arguments.reach, "run seeds until each of these marks was reached");
   app.add_option("--try-first", arguments.known, "with --reach: seeds to run before the others");
@@ -338,7 +341,7 @@ int main(int argc, char** argv) {
   }
   if (!arguments.keep.empty()) {
     options.kept.emplace();
-    for (const std::string& number : split(arguments.keep)) {
+    for (const std::string& number : split(arguments.keep, ',')) {
       if (number != "none") options.kept->push_back(static_cast<std::uint32_t>(std::stoul(number)));
     }
   }

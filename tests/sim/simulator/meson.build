@@ -13,6 +13,8 @@ sim_sources = files(
   'faults.cpp',
   'kept/client_kept.cpp',
   'kept/kept_oracle.cpp',
+  'machine.cpp',
+  'mix.cpp',
   'monitor.cpp',
   'monitor_checks.cpp',
   'network.cpp',

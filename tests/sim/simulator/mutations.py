@@ -10,6 +10,7 @@ ENGINE = "src/lock/engine.cpp"
 OWNERSHIP = "src/lock/failover/slot_ownership.hpp"
 ROSTER = "src/lock/failover/roster.cpp"
 SINGLE = "src/cluster/single/single_node.cpp"
+START = "src/cluster/start/start.cpp"
 SUSPECTS = "src/lock/suspects.cpp"
 EARLY = "src/lock/early_grants.cpp"
 TAKING = "src/client/session/early_locks.cpp"
@@ -58,7 +59,24 @@ MUTATIONS = [
          """  if (MUTANT && sequence == other.sequence + 1) {
   } else if (sequence == other.sequence + 1 && !waits) {""")]),
     ("epoch-not-raised", "a restarted node goes on with its old epoch", [
-        ("tests/sim/simulator/node.cpp", "  epoch_ = next_epoch();", "  if (!MUTANT || epoch_ == 0) epoch_ = next_epoch();")]),
+        (START, "  start.epoch = record.epoch + 1;",
+         "  if (MUTANT && found.epoch != 0) --record.epoch;\n  start.epoch = record.epoch + 1;")]),
+    ("later-trace-ignored", "a start trusts a record although the trace shows a later one", [
+        (START, "return found.epoch == 0 ? Trust::kEmptied : Trust::kOldCopy;",
+         "return MUTANT ? Trust::kConfirmed : found.epoch == 0 ? Trust::kEmptied : Trust::kOldCopy;")]),
+    ("stale-trace-confirms", "any trace that is not later confirms the record", [
+        (START, "trace->serial + 1 == found.serial", "(MUTANT || trace->serial + 1 == found.serial)")]),
+    ("copy-unnoticed", "a start takes a restored directory for its own", [
+        (START, "if (found.locked_ns != 0 &&", "if (!MUTANT && found.locked_ns != 0 &&")]),
+    ("unknown-past-not-waited-out", "a single node that has lost its state grants at once", [
+        (START, "if (!start.knows_past()) wait(", "if (!MUTANT && !start.knows_past()) wait(")]),
+    ("snapshot-unsuspected", "a record without a trace counts as the newest", [
+        (START, "      start.trust == Trust::kConfirmed ||",
+         "      (MUTANT && start.trust == Trust::kUnconfirmed) || start.trust == Trust::kConfirmed ||")]),
+    ("fallback-unread", "a start ignores the horizon that was kept in memory", [
+        (START, "  if (found.has_ended ||", "  if (MUTANT || found.has_ended ||")]),
+    ("former-roster-not-carried", "a second restart forgets the holders that had not returned after the first", [
+        (SINGLE, "    sessions.append_range(roster.carried);", "    if (!MUTANT) sessions.append_range(roster.carried);")]),
     ("ready-after-ignored", "a restarted node grants at once", [
         (OWNERSHIP, "if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;",
          "if (has_unknown_holders(now, duty) && !MUTANT) return wire::Status::kNotReady;")]),

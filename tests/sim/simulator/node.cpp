@@ -108,55 +108,43 @@ void SimNode::trace(const std::string& line) const {
 }
 
 void SimNode::remember(const cluster::Remembered& past) {
-  remembered_.epoch = std::max(remembered_.epoch, past.epoch);
-  remembered_.map_version = std::max(remembered_.map_version, past.map_version);
-  remembered_.tokens_end = std::max(remembered_.tokens_end, past.tokens_end);
-  if (past.has_joined) may_be_outdated_ = false;
+  cluster::LifeRecord record = machine_.record();
+  record.remember(past);
+  if (record != machine_.record()) machine_.store(std::move(record));
 }
 
-std::uint32_t SimNode::next_epoch() const {
-  if (plan_.clustered) return epoch_ + 1;
-  const std::uint32_t today = may_be_outdated_ ? epoch_around(token_at(system_time())) : 0;
-  return std::max({epoch_, remembered_.epoch, today}) + 1;
-}
-
-std::function<void()> SimNode::snapshot() {
-  return [this, disk = std::tuple(epoch_, remembered_, written_)] {
-    std::tie(epoch_, remembered_, written_) = disk;
-  };
+void SimNode::decide_start() {
+  const Duration widest_bound(2 * NodeTime::kLostNs);
+  const Duration longest_lease(plan_.engine.term_max_ns + kLockDelayMaxNs);
+  start_ = machine_.start({.unknown_wait = longest_lease + widest_bound,
+                           .boot_wait = Duration(plan_.engine.term_default_ns) + widest_bound,
+                           .widest_bound = widest_bound,
+                           .new_service = plan_.is_new_service,
+                           .in_cluster = plan_.clustered},
+                          ticks(), token_at({events_.true_tai() + time_.off_ns()}));
 }
 
 // As the daemon does: the epoch and a first horizon are on disk before anything is promised.
-void SimNode::start(RosterCopy* roster_copy, Duration unrecorded) {
+void SimNode::start(RosterCopy* roster_copy) {
   ++life_;
-  epoch_ = next_epoch();
-  written_.horizon = written_.horizon.later_by(std::exchange(written_.jumped_ns, 0));
-  written_.unrecorded = std::max(written_.unrecorded, unrecorded);
-  leases_before_ = {written_.horizon, written_.unrecorded};
-  steady_ = cluster::SteadyTime(written_.steps);
+  written_ = {.time = start_.record.written, .horizon = start_.record.horizon};
+  steady_ = cluster::SteadyTime(written_.time.steps);
   seen_off_ns_ = 0;
   horizon_of_peers_ns_ = horizon_cap_ns_ = kLongAgo;
-  written_before_boot_ns_ = written_.boot == boot_ ? 0 : std::max<Nanoseconds>(written_.tai_ns, 0);
-  // The uptime is taken for zero.
-  if (written_before_boot_ns_ != 0 && !plan_.clustered)
-    leases_before_.reached = {written_before_boot_ns_};
-  time_.restart([this, then = written_] {
-    if (then.boot != boot_) return Interval{then.tai_ns, kNever};
-    return after_uptime({then.tai_ns, then.latest_ns},
-                        static_cast<Nanoseconds>(time_.ticks()) - then.local_ns);
-  });
+  time_.restart(
+      [this] { return start_.expected_time(Duration(plan_.engine.term_max_ns), uptime()); });
   held_back_ = false;
   frozen_until_ns_ = kLongAgo;
   EngineOptions options = plan_.engine;
-  options.epoch = epoch_;
-  options.node_secret = SecretKey{{random_.next(), random_.next(), random_.next(), epoch_}};
+  options.epoch = epoch();
+  options.node_secret = SecretKey{{random_.next(), random_.next(), random_.next(), epoch()}};
   options.has_peers = plan_.clustered;
-  options.ready_after_tai_ns = leases_before_.horizon.of_all();
+  options.ready_after_tai_ns = start_.leases.horizon.of_all();
   options.roster_copy = roster_copy;
   counters_ = std::make_unique<FastPathCounters>();
   engine_ = std::make_unique<Engine>(options, plan_.keyring, std::pmr::new_delete_resource());
   const Duration step(plan_.horizon_step_ns);
-  horizon_.emplace(HorizonPlan::Steps{step, step / 2}, leases_before_,
+  horizon_.emplace(HorizonPlan::Steps{step, step / 2}, start_.leases,
                    plan_.clustered ? std::vector<Roster*>() : std::vector{&engine_->roster()});
   writing_ = next_record();
   if (writing_) finish_writing({});
@@ -169,7 +157,7 @@ void SimNode::start(RosterCopy* roster_copy, Duration unrecorded) {
   }
   monitor_.restarted();
   monitor_.excuse();
-  trace("starts, epoch " + std::to_string(epoch_));
+  trace("starts, epoch " + std::to_string(epoch()));
   next_turn_ns_ = kNever;
   plan_turn(events_.now_ns());
 }
@@ -177,7 +165,7 @@ void SimNode::start(RosterCopy* roster_copy, Duration unrecorded) {
 void SimNode::crash() {
   if (engine_ && !plan_.clustered) note_holders();
   // A write that is under way may have reached the disk.
-  if (writing_ && !plan_.clustered && random_.chance(0.5)) written_ = *writing_;
+  if (writing_ && !plan_.clustered && random_.chance(0.5)) store(*writing_, false);
   ++life_;
   trace("crashes");
   fast_path_.reset();
@@ -358,21 +346,25 @@ std::optional<SimNode::Written> SimNode::next_record() {
   SteadyInstant needed = now.latest() + Duration(plan_.engine.term_default_ns);
   if (plan_.clustered)
     needed = {std::max({needed.ns, engine_->lease_end_wanted(), horizon_of_peers_ns_})};
-  const auto due = horizon_->look(now, needed, steady_.recent() != written_.steps);
+  const auto due = horizon_->look(now, needed, steady_.recent() != written_.time.steps);
   if (!due) return std::nullopt;
-  return Written{reading.tai.earliest,
-                 static_cast<Nanoseconds>(time_.ticks()),
-                 reading.tai.latest,
+  return Written{{reading.tai.earliest, reading.tai.latest, uptime().ns, steady_.recent()},
                  reading.jumped_ahead_ns,
-                 steady_.recent(),
-                 boot_,
                  *due};
 }
 
+void SimNode::store(const Written& written, bool is_finished) {
+  written_ = written;
+  cluster::LifeRecord record = machine_.record();
+  record.cover(written.horizon.later_by(written.jumped_ns), written.time);
+  machine_.store(std::move(record), is_finished);
+}
+
 void SimNode::finish_writing(Duration took) {
-  written_ = *std::exchange(writing_, std::nullopt);
+  store(*std::exchange(writing_, std::nullopt), true);
   if (events_.tracing()) {
-    const Nanoseconds ahead_ns = written_.horizon.last() + written_.jumped_ns - written_.tai_ns;
+    const Nanoseconds ahead_ns =
+        written_.horizon.last() + written_.jumped_ns - written_.time.earliest_ns;
     trace("has a horizon on disk, " + std::to_string(ahead_ns / kMillisecond) + " ms ahead");
   }
   horizon_->written(took, [this](SteadyInstant until) { engine_->set_long_renewals(until.ns); });
@@ -385,7 +377,8 @@ void SimNode::look_at_horizon() {
                 [this, life = life_, began_ns = events_.now_ns()] {
                   if (life != life_) return;
                   if (!disk_fails()) return finish_writing(Duration(events_.now_ns() - began_ns));
-                  if (random_.chance(0.3)) written_ = *writing_;  // only the last sync has failed
+                  if (random_.chance(0.3))
+                    store(*writing_, false);  // only the last sync has failed
                   writing_.reset();
                 });
 }

@@ -1,5 +1,5 @@
 // SimNode: the node as its daemon wires it: the Engine and the FastPath, over a simulated port and
-// clock, with a state file that outlives it (epoch and lease horizon). A crash forgets everything
+// clock, on a SimMachine. A crash forgets everything
 // else. One thread.
 #pragma once
 
@@ -17,6 +17,7 @@
 #include "src/lock/engine.hpp"
 #include "src/lock/failover/horizon_plan.hpp"
 #include "tests/sim/simulator/clocks.hpp"
+#include "tests/sim/simulator/machine.hpp"
 #include "tests/sim/simulator/monitor.hpp"
 #include "tests/sim/simulator/network.hpp"
 #include "tests/sim/simulator/predictor.hpp"
@@ -60,6 +61,8 @@ class SimPort {
   std::vector<std::unique_ptr<Buffer>> free_;
 };
 
+inline constexpr Nanoseconds kLockDelayMaxNs = 1500 * kMillisecond;
+
 struct NodePlan {
   std::uint32_t index = 0;
   bool clustered = false;  // one of several
@@ -80,9 +83,9 @@ class SimNode {
   SimNode(Events& events, Network& network, Monitor& monitor, const NodePlan& plan, Random random);
   ~SimNode();
 
-  // For a single node: the memory for its roster, and how long leases under a fallback horizon may
-  // still run.
-  void start(RosterCopy* roster_copy = nullptr, Duration unrecorded = {});
+  // A start has two steps, since a single node's roster needs the epoch.
+  void decide_start();
+  void start(RosterCopy* roster_copy = nullptr);
   void crash();
   void arrive(Packet packet);
   void publish_clock();
@@ -116,27 +119,15 @@ class SimNode {
   void wake() { plan_turn(events_.now_ns() + kMicrosecond); }
   // Called after each turn.
   void on_turn(std::function<void()> turned) { turned_ = std::move(turned); }
-  [[nodiscard]] std::uint32_t epoch() const { return epoch_; }
-  // The horizon on disk for all slots: now, and at the start of this incarnation.
+  [[nodiscard]] std::uint32_t epoch() const { return start_.epoch; }
+  [[nodiscard]] const cluster::Start& started() const { return start_; }
+  // The horizon on disk for all slots.
   [[nodiscard]] Nanoseconds disk_horizon() const { return horizon_->usual().ns; }
-  [[nodiscard]] const EarlierLeases& leases_before() const { return leases_before_; }
-  [[nodiscard]] cluster::RecentSteps steps_before() const { return written_.steps; }
-  // The machine's uptime begins anew before the next start.
-  void reboot() {
-    ++boot_;
-    may_be_outdated_ = true;
-  }
-  // As the same functions of Life. remember() is on the disk at once.
+  [[nodiscard]] SimMachine& machine() { return machine_; }
+  [[nodiscard]] UpInstant uptime() const { return machine_.uptime(ticks()); }
+  void reboot() { machine_.reboot(ticks()); }
+  // It is on the disk at once.
   void remember(const cluster::Remembered& past);
-  [[nodiscard]] const cluster::Remembered& remembered() const { return remembered_; }
-  [[nodiscard]] bool may_be_outdated() const { return may_be_outdated_; }
-  [[nodiscard]] std::uint32_t next_epoch() const;
-  [[nodiscard]] TaiInstant system_time() const { return {events_.true_tai() + time_.off_ns()}; }
-  // The returned function puts the present disk back, while the node is down.
-  [[nodiscard]] std::function<void()> snapshot();
-  [[nodiscard]] std::uint32_t boot() const { return boot_; }
-  // As Life::written_before_boot().
-  [[nodiscard]] Nanoseconds written_before_boot() const { return written_before_boot_ns_; }
   // An lcore notices a step of the clock before it runs a task.
   void follow_clock();
 
@@ -146,18 +137,13 @@ class SimNode {
   void predict(const ClockReading& now);
   void note_holders();
   void check_holders();
-  // What a node reads of its clocks when it writes: what time it certainly is, and how long the
-  // machine has been up.
+  [[nodiscard]] Nanoseconds ticks() const { return static_cast<Nanoseconds>(time_.ticks()); }
   struct Written {
-    Nanoseconds tai_ns = kLongAgo;
-    Nanoseconds local_ns = 0;
-    Nanoseconds latest_ns = kNever;
+    cluster::RecordTime time;
     Nanoseconds jumped_ns = 0;
-    cluster::RecentSteps steps{};
-    std::uint32_t boot = 0;
     LeaseHorizon horizon{};  // steady
-    Duration unrecorded{};
   };
+  void store(const Written& written, bool is_finished);
   [[nodiscard]] std::optional<Written> next_record();
   void finish_writing(Duration took);
   bool notice_step(const ClockReading& now);
@@ -184,14 +170,10 @@ class SimNode {
   std::unique_ptr<Backlog<SimPort>> backlog_;
   std::unique_ptr<Fast> fast_path_;
 
-  std::uint32_t epoch_ = 0;  // on disk
-  cluster::Remembered remembered_;
-  bool may_be_outdated_ = !plan_.is_new_service;
-  std::uint32_t boot_ = 0;
-  Nanoseconds written_before_boot_ns_ = 0;
+  SimMachine machine_{plan_.index};
+  cluster::Start start_;
   Nanoseconds horizon_cap_ns_ = kNever;
   Nanoseconds horizon_of_peers_ns_ = kLongAgo;
-  EarlierLeases leases_before_;
   Nanoseconds seen_off_ns_ = 0;  // the steps that the engine has counted in this life
   Nanoseconds true_off_ns_ = 0;  // by how much its clock was off then, which it does not know
   Written written_;

@@ -103,6 +103,7 @@ struct SimOptions {
   std::uint32_t keys = 0;     // 0: the seed's choice
   std::uint32_t nodes = 1;    // more than one: a cluster
   Nanoseconds duration_ns = 20 * kSecond;
+  bool is_mix = false;  // the seed draws the faults, the nodes and the modes: see draw_mix()
   bool trace = false;
   bool copies = false;    // see copies/copy_world.hpp
   bool runs_job = false;  // instead of nodes and clients: see run/run_world.hpp
@@ -178,6 +179,10 @@ struct Verdict {
   std::uint32_t faults_planned = 0;
   SimTotals totals;
 };
+
+// The options that the seed stands for under `is_mix`.
+[[nodiscard]] SimOptions draw_mix(const SimOptions& options);
+[[nodiscard]] bool can_happen(FaultKind kind, const SimOptions& options);
 
 // Chosen by the seed in a stream of its own, so that leaving some out changes nothing else.
 [[nodiscard]] std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients);

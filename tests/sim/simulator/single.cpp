@@ -18,13 +18,11 @@ SimSingle::SimSingle(Events& events, SimNode& node, Random random)
 }
 
 cluster::Uptime SimSingle::uptime() const {
-  return {node_.boot() + 1, static_cast<Nanoseconds>(node_.time().ticks())};
+  return {node_.machine().boot() + 1, node_.uptime().ns};
 }
 
 bool SimSingle::record_fallback(TaiInstant horizon, TaiInstant now) {
-  if (!fallback_) return false;
-  fallback_ = UpInstant{uptime().up_ns} + (horizon - now);
-  return true;
+  return node_.machine().record_fallback(horizon, node_.uptime() + (horizon - now));
 }
 
 // The daemon's horizon thread writes it a moment later, and then once in a few seconds.
@@ -37,18 +35,11 @@ void SimSingle::remember(const cluster::Remembered& past) {
   });
 }
 
-// As Life::begin(). Returns how long leases under the last fallback horizon may run.
-Duration SimSingle::begin_fallback() {
-  const auto before = std::exchange(fallback_, UpInstant{0});
-  if (random_.chance(0.03)) fallback_.reset();
-  return before ? *before - UpInstant{uptime().up_ns} : cluster::SingleNode::kFallback;
-}
-
 std::vector<FormerRoster> SimSingle::begin_roster() {
   std::vector<FormerRoster> rosters;
   if (auto roster = RosterCopy::read(std::exchange(roster_memory_, {}))) rosters.push_back(*roster);
   const auto room = static_cast<std::uint32_t>(random_.chance(0.05) ? random_.below(8) : 1000);
-  roster_.emplace(RosterOwner{node_.next_epoch(), 1}, [this, room](std::size_t bytes) {
+  roster_.emplace(RosterOwner{node_.epoch(), 1}, [this, room](std::size_t bytes) {
     if (bytes > RosterCopy::bytes_for(room)) return std::span<std::byte>();
     roster_memory_.resize(bytes);
     return std::span(roster_memory_);
@@ -57,21 +48,20 @@ std::vector<FormerRoster> SimSingle::begin_roster() {
 }
 
 void SimSingle::start() {
-  cluster::SingleStart start{.record = {}, .leases = {}, .kept = {}, .rosters = begin_roster()};
-  start.epochs_skipped = node_.next_epoch() - node_.epoch() - 1;
-  node_.start(&*roster_, begin_fallback());
-  start.widest_bound = Duration(2 * NodeTime::kLostNs);
-  start.tokens =
-      cluster::TokenStart::of(node_.remembered().tokens_end, node_.epoch() - 1, node_.epoch(),
-                              token_at(node_.system_time()), start.widest_bound);
-  node_.remember({.tokens_end = start.tokens.to_record});
-  start.may_be_outdated = node_.may_be_outdated();
+  node_.decide_start();
+  std::vector<FormerRoster> rosters = begin_roster();
+  if (random_.chance(0.03)) node_.machine().lose_fallback();
+  node_.start(&*roster_);
   remembers_at_ = {};
-  start.record.ipv4 = node_endpoint(0).ipv4;
-  start.record.udp_port = node_endpoint(0).udp_port;
-  start.record.incarnation = node_.epoch();
-  start.leases = node_.leases_before();
-  if (!kept_file_.empty()) start.kept = cluster::decode_kept_content(kept_file_).value();
+  cluster::NodeRecord record;
+  record.ipv4 = node_endpoint(0).ipv4;
+  record.udp_port = node_endpoint(0).udp_port;
+  record.incarnation = node_.epoch();
+  cluster::SingleStart start = cluster::SingleStart::after(
+      node_.started(), std::move(record),
+      kept_file_.empty() ? cluster::KeptContent{}
+                         : cluster::decode_kept_content(kept_file_).value(),
+      std::move(rosters), Duration(2 * NodeTime::kLostNs));
   duties_.reset();
   changes_seen_ = 0;
   const cluster::EngineAccess lcore{node_.engine(), &node_.counters(), &duties_,
@@ -92,10 +82,14 @@ void SimSingle::crashed() {
 
 void SimSingle::reboot(bool has_ended_in_order) {
   events_.trace("node 1 reboots, and loses its memory");
+  // The record of an orderly end says that no fallback horizon is in use.
+  if (SimMachine& machine = node_.machine(); has_ended_in_order && !machine.uses_fallback()) {
+    cluster::LifeRecord record = machine.record();
+    record.has_ended = true;
+    machine.store(std::move(record));
+  }
   node_.reboot();
   roster_memory_.clear();
-  // The record of an orderly end says that no fallback horizon is in use.
-  if (!has_ended_in_order || fallback_ != UpInstant{0}) fallback_.reset();
 }
 
 void SimSingle::run_on_lcore(EngineTask& task) {

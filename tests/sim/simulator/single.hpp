@@ -20,7 +20,7 @@ class SimSingle final : private cluster::SingleHost {
   void start();
   void crashed();
   void reboot(bool has_ended_in_order = false);
-  // As SimNode::snapshot().
+  // The returned function puts the present file of kept locks back, while the node is down.
   [[nodiscard]] std::function<void()> snapshot() {
     return [this, file = kept_file_] { kept_file_ = file; };
   }
@@ -33,7 +33,6 @@ class SimSingle final : private cluster::SingleHost {
   [[nodiscard]] bool record_fallback(TaiInstant horizon, TaiInstant now) override;
   void remember(const cluster::Remembered& past) override;
 
-  [[nodiscard]] Duration begin_fallback();
   [[nodiscard]] std::vector<FormerRoster> begin_roster();
   void run_on_lcore(EngineTask& task);
   void plan_turn(Nanoseconds when_ns);
@@ -48,7 +47,6 @@ class SimSingle final : private cluster::SingleHost {
 
   std::string kept_file_;
   std::vector<std::byte> roster_memory_;
-  std::optional<UpInstant> fallback_ = UpInstant{0};  // none: its file is missing
 
   std::optional<RosterCopy> roster_;
   std::unique_ptr<Duties> duties_;

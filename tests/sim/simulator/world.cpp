@@ -135,6 +135,7 @@ void World::make_cluster() {
 void World::start(Place& place) {
   if (events_.now_ns() < down_until_ns_) return;
   if (place.single != nullptr) return place.single->start();
+  place.node->decide_start();
   place.node->start();
   cluster_->started(place.index);
 }
@@ -149,15 +150,16 @@ NodePlan World::node_plan() {
   NodePlan plan;
   plan.clustered = plan.engine.clustered = options_.nodes > 1;
   plan.engine.has_standby = options_.has_standbys();
-  plan.engine.sessions = {256, 8, 2};
+  const std::uint32_t size = std::max({1U, client_count_ / 10, options_.keys / 32});
+  plan.engine.sessions = {256 * size, 8, 2};
   // With fewer request slots than most clients want, sessions become wide.
   if (options_.seed % 4 == 3 && !options_.survive) plan.engine.sessions.slots_per_session = 3;
-  plan.engine.locks.locks_max = 64;
-  plan.engine.locks.claims_max = 128;
-  plan.engine.locks.long_keys_max = 16;
+  plan.engine.locks.locks_max = 64 * size;
+  plan.engine.locks.claims_max = 128 * size;
+  plan.engine.locks.long_keys_max = 16 * size;
   plan.engine.locks.hash_seed = random_.next();
-  plan.engine.groups_max = 32;
-  if (options_.keeps_locks || options_.resumes) plan.engine.kept_max = 256;
+  plan.engine.groups_max = 32 * size;
+  if (options_.keeps_locks || options_.resumes) plan.engine.kept_max = 256 * size;
   plan.engine.namespaces = {{.id = kFenceNamespace, .fence = true}};
   if (options_.advances) {
     plan.engine.lock_events_max = 256;
@@ -221,7 +223,8 @@ void World::make_clients() {
     plan.converts = converts;
     plan.keeps = keeps;
     if (random_.chance(0.3)) {
-      plan.session.lock_delay_ms = static_cast<std::uint32_t>(random_.between(1, 1500));
+      plan.session.lock_delay_ms =
+          static_cast<std::uint32_t>(random_.between(1, kLockDelayMaxNs / kMillisecond));
     }
     if (options_.resumes && (options_.seed + i) % 4 != 1) let_resume(plan.session, random_);
     if (options_.survive) {
@@ -400,6 +403,7 @@ Verdict World::run() {
 }
 
 Verdict run_seed(const SimOptions& options) {
+  if (options.is_mix) return run_seed(draw_mix(options));
   if (options.runs_job) return run_job_seed(options);
   check_invariants_of(options.seed);
   if (options.copies) return run_copy_seed(options);

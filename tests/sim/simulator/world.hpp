@@ -43,8 +43,9 @@ class World {
   void choose_clock(NodePlan& plan);
   void plan_injections();
   void plan_losses();
-  [[nodiscard]] std::function<void()> snapshot();
-  void lose_state(const std::function<void()>& put_back);
+  using PutBack = std::function<void(const SimMachine::Loss&)>;
+  [[nodiscard]] PutBack snapshot();
+  void lose_state(const PutBack& put_back, const SimMachine::Loss& loss, Nanoseconds down_ns);
   void inject(const Fault& fault);
   void inject(const Fault& fault, Place& place);
   void end(const Fault& fault);

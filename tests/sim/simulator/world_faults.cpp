@@ -69,33 +69,42 @@ void World::plan_losses() {
   for (std::uint64_t left = 1 + random.below(3); left > 0; --left) {
     const Nanoseconds at_ns =
         random.between(0, std::max(options_.duration_ns - kRebuildNs, kSecond));
-    const auto put_back = std::make_shared<std::function<void()>>(snapshot());
+    const auto put_back = std::make_shared<PutBack>(snapshot());
     if (random.chance(0.5))
       events_.at(random.between(0, at_ns + 1), [this, put_back] { *put_back = snapshot(); });
-    events_.at(at_ns + 1, [this, put_back] { lose_state(*put_back); });
+    const SimMachine::Loss loss{.trace = static_cast<SimMachine::Loss::Trace>(random.below(3)),
+                                .is_copied = random.chance(0.4),
+                                .reboots = random.chance(0.3)};
+    // A single node that can notice the loss must wait for the earlier leases by itself.
+    const bool returns_soon = loss.shows() && options_.nodes == 1 && random.chance(0.7);
+    const Nanoseconds down_ns = returns_soon ? random.spread(kMillisecond, kSecond) : kRebuildNs;
+    events_.at(at_ns + 1,
+               [this, put_back, loss, down_ns] { lose_state(*put_back, loss, down_ns); });
   }
 }
 
-std::function<void()> World::snapshot() {
+World::PutBack World::snapshot() {
   std::vector<std::function<void()>> parts;
+  std::vector<cluster::LifeRecord> records;
   if (cluster_ != nullptr) parts.push_back(cluster_->snapshot());
   for (const Place& place : nodes_) {
-    parts.push_back(place.node->snapshot());
+    records.push_back(place.node->machine().record());
     if (place.single != nullptr) parts.push_back(place.single->snapshot());
   }
-  return [parts] {
+  return [this, parts, records](const SimMachine::Loss& loss) {
     for (const auto& put_back : parts) put_back();
+    for (Place& place : nodes_) place.node->machine().put_back(records[place.index], loss);
   };
 }
 
-void World::lose_state(const std::function<void()>& put_back) {
+void World::lose_state(const PutBack& put_back, const SimMachine::Loss& loss, Nanoseconds down_ns) {
   events_.trace("all state is lost");
   for (Place& place : nodes_) {
     if (place.node->up()) crash(place);
-    place.single != nullptr ? place.single->reboot() : place.node->reboot();
+    if (loss.reboots) place.single != nullptr ? place.single->reboot() : place.node->reboot();
   }
-  put_back();
-  down_until_ns_ = events_.now_ns() + kRebuildNs;
+  put_back(loss);
+  down_until_ns_ = std::max(down_until_ns_, events_.now_ns() + down_ns);
   oracle_.kept().lose_stored(down_until_ns_);
   events_.at(down_until_ns_, [this] {
     for (Place& place : nodes_) {

@@ -48,7 +48,7 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
       return std::span(memory_);
     });
     EngineOptions options = small_options();
-    options.locks.locks_max = options.locks.claims_max = 64;
+    options.locks.locks_max = options.locks.claims_max = locks_max_;
     options.epoch = found.record.incarnation = epoch_;
     options.roster_copy = &*copy_;
     single_.reset();
@@ -94,6 +94,7 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
 
   mutable std::function<void()> after_next_reading_;
   std::uint32_t epoch_ = 0;
+  std::uint32_t locks_max_ = 64;
   LeaseHorizon disk_;
   Duration widest_bound_{};
   bool disk_fails_ = false;
@@ -213,6 +214,49 @@ TEST_F(SingleNodeTest, ASecondCrashForgetsNoHolderThatHasNotReturned) {
   start();
   EXPECT_EQ(try_as_another("held"), Status::kNotReady);
   EXPECT_EQ(try_as_another("free"), Status::kOk);
+}
+
+TEST_F(SingleNodeTest, ASessionWithManyClaimsStopsItsNamespaceAlone) {
+  for (const bool has_one_name : {false, true}) {
+    locks_max_ = 1000;
+    start();
+    run(10 * kSecond);
+    Client client = open();
+    for (int i = 0; i < 600; ++i) {
+      Request request =
+          acquire_request(client, has_one_name ? "0" : std::to_string(i), 0, Mode::kShared);
+      request.flags |= wire::kOwnHold;
+      ASSERT_EQ(send(client, request).status, Status::kOk);
+      if (i % 10 != 0 || has_one_name) continue;
+      run(110 * kMillisecond);
+      renew(client);
+    }
+    ASSERT_EQ(acquire(client, "last").status, Status::kOk);
+    start();
+    EXPECT_EQ(try_as_another("0"), Status::kNotReady);
+    EXPECT_EQ(try_as_another("free", 5), Status::kOk);
+  }
+}
+
+TEST_F(SingleNodeTest, AfterAnyNumberOfCrashesOnlyTheNamespacesOfSilentClientsWait) {
+  Client client = open();
+  for (std::size_t i = 0; i <= kAskedMax; ++i)
+    ASSERT_EQ(acquire(client, std::to_string(i)).status, Status::kOk);
+  for (int crash = 0; crash < 4; ++crash) {
+    start();
+    EXPECT_EQ(try_as_another("0"), Status::kNotReady);
+    EXPECT_EQ(try_as_another("free", 5), Status::kOk);
+    run(crash * 100 * kMillisecond);
+  }
+  Client between = open();
+  Request request = acquire_request(between, "taken in between");
+  request.namespace_id = 6;
+  ASSERT_EQ(send(between, request).status, Status::kOk);
+  start();
+  EXPECT_EQ(try_as_another("taken in between", 6), Status::kNotReady);
+  client = open();
+  say_complete(client, 1);
+  EXPECT_EQ(try_as_another("0"), Status::kOk);
 }
 
 TEST_F(SingleNodeTest, ARosterThatIsTornOrOlderOrFullIsNotBelieved) {

@@ -9,7 +9,7 @@
 #include <system_error>
 #include <vector>
 
-#include "hw/os/cpu_quota.hpp"
+#include "hw/os/control_group.hpp"
 #include "hw/os/sleep_timer.hpp"
 #include "src/base/poll_budget.hpp"
 #include "src/node/lcore/busy_spell.hpp"

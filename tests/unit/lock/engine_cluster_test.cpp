@@ -93,6 +93,19 @@ TEST_F(ClusterEngine, WhatIsTakenInIsNoSessionOfItsClients) {
   EXPECT_EQ(acquire(client, "a").status, Status::kOk);
 }
 
+TEST_F(ClusterEngine, TheHoldOfAnUnknownClientIsTakenInAndLastsItsLease) {
+  duty("a") = {DutyState::kServed, true, 8, now_ns_ + 5 * kSecond, 0};
+  HandedClaim claim = held_elsewhere();
+  claim.client_id = 999;
+  ASSERT_TRUE(node_->take_in(claim));
+  node_->set_duties(&duties_);
+  Client client = open();
+  EXPECT_EQ(acquire(client, "a").status, Status::kBusy);
+  pass(6 * kSecond);
+  client = open();
+  EXPECT_EQ(acquire(client, "a").status, Status::kOk);
+}
+
 TEST_F(ClusterEngine, AForeignSlotIsAnsweredWithItsOwner) {
   Client client = open();
   duty("a") = {DutyState::kForeign, false, 8, kLongAgo, wire::endpoint_word(0x0A000007, 4780)};

@@ -1,5 +1,6 @@
 #include <optional>
 #include <random>
+#include <unordered_map>
 
 #include "engine_fixture.hpp"
 
@@ -24,7 +25,7 @@ class EngineSizes : public EngineFixture {
   }
 
   Status take(std::uint16_t size, bool resizes) {
-    Request request = acquire_request(client_, "pool", 0, Mode::kSemaphore);
+    Request request = acquire_request(client_, name_, 0, Mode::kSemaphore);
     auto& fields = wire::as<wire::AcquireRequest>(request);
     fields.permits = 1;
     fields.permits_max = size;
@@ -77,6 +78,7 @@ class EngineSizes : public EngineFixture {
 
   EngineOptions options_ = small_options();
   Client client_ = open();
+  std::string name_ = "pool";
   std::vector<Permit> held_;
   std::uint16_t size_ = 0;
   bool is_resized_ = false;
@@ -99,6 +101,25 @@ TEST_F(EngineSizes, ARestartChangesNoAnswer) {
       EXPECT_EQ(take(size, resizes), wanted) << "step " << step;
     }
   }
+}
+
+TEST_F(EngineSizes, TwoNamesWithOnePrintHaveARecordEach) {
+  std::unordered_map<LockPrint, std::string> names;
+  std::string twin;
+  for (int i = 0; twin.empty(); ++i) {
+    name_ = std::to_string(i);
+    const LockKey key{0, {reinterpret_cast<const std::uint8_t*>(name_.data()), name_.size()}};
+    twin = std::exchange(names[print_of(key)], name_);
+  }
+  std::vector<StoredHold> records;
+  for (const std::string& name : {std::string(name_), twin}) {
+    name_ = name;
+    ASSERT_EQ(take(4, true), Status::kOk);
+    store_after(kSecond);
+    ASSERT_TRUE(stored_ && stored_->is_size() && stored_->key.view() == name);
+    records.push_back(*stored_);
+  }
+  EXPECT_NE(records[0].token, records[1].token);
 }
 
 TEST_F(EngineSizes, TheRecordGoesOnceTheSemaphoreIsIdle) {

@@ -1,5 +1,7 @@
+#include "hw/os/monotonic_time.hpp"
 #include "src/lock/failover/tokens.hpp"
 #include "src/node/state/life.hpp"
+#include "src/node/state/past.hpp"
 
 #include <gtest/gtest.h>
 
@@ -23,7 +25,7 @@ class LifeTest : public ::testing::Test {
 TEST_F(LifeTest, TheEpochRisesAndTheSecretsStay) {
   Life::Secrets first;
   for (std::uint32_t epoch = 1; epoch <= 3; ++epoch) {
-    auto life = Life::begin(directory_);
+    auto life = Life::begin({directory_});
     ASSERT_TRUE(life.ok()) << life.error().message;
     EXPECT_EQ((*life)->epoch(), epoch);
     if (epoch == 1) first = (*life)->secrets();
@@ -34,15 +36,15 @@ TEST_F(LifeTest, TheEpochRisesAndTheSecretsStay) {
 }
 
 TEST_F(LifeTest, AStateThatNeedsALaterReleaseIsRefused) {
-  ASSERT_TRUE(Life::begin(directory_).ok());
+  ASSERT_TRUE(Life::begin({directory_}).ok());
   std::ofstream(directory_ + "/life") << "epoch 7 horizon_tai_ns 0 needs 9.1.0\n";
-  const Result<std::unique_ptr<Life>> life = Life::begin(directory_);
+  const Result<std::unique_ptr<Life>> life = Life::begin({directory_});
   ASSERT_FALSE(life.ok());
   EXPECT_NE(life.error().message.find("needs driftlock 9.1.0"), std::string::npos);
 }
 
 TEST_F(LifeTest, ItsDirectoryIsItsOwnersAlone) {
-  ASSERT_TRUE(Life::begin(directory_).ok());
+  ASSERT_TRUE(Life::begin({directory_}).ok());
   EXPECT_EQ(std::filesystem::status(directory_).permissions(), std::filesystem::perms::owner_all);
 }
 
@@ -50,26 +52,26 @@ TEST_F(LifeTest, EachLcoreHasAnEpochThatNoOtherLifeHad) {
   const std::array<std::uint32_t, 4> lcores{1, 4, 2, 1};
   std::uint32_t next = 1;
   for (const std::uint32_t count : lcores) {
-    auto life = Life::begin(directory_, count);
+    auto life = Life::begin({directory_}, {.lcores = count});
     ASSERT_TRUE(life.ok()) << life.error().message;
     EXPECT_EQ((*life)->epoch(), next);
-    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(0), 0).ok());
+    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(0), {.earliest_ns = 0}).ok());
     next += count;
   }
 }
 
 TEST_F(LifeTest, TheHorizonOutlivesACrashAndTheNextCrash) {
   {
-    auto life = Life::begin(directory_);
+    auto life = Life::begin({directory_});
     ASSERT_TRUE(life.ok());
-    EXPECT_EQ((*life)->leases_before().of_all(), kLongAgo);
-    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(12345), 0).ok());
+    EXPECT_EQ((*life)->start().leases.horizon.of_all(), kLongAgo);
+    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(12345), {.earliest_ns = 0}).ok());
   }
   // Nothing is recorded in between: the limit of the first life still stands.
   for (int i = 0; i < 2; ++i) {
-    auto life = Life::begin(directory_);
+    auto life = Life::begin({directory_});
     ASSERT_TRUE(life.ok());
-    EXPECT_EQ((*life)->leases_before().of_all(), 12345);
+    EXPECT_EQ((*life)->start().leases.horizon.of_all(), 12345);
   }
 }
 
@@ -78,13 +80,13 @@ TEST_F(LifeTest, TheLongerLeasesOfSomeSlotsOutliveACrash) {
   horizon.raise(17, 5000);
   horizon.raise(1023, 7000);
   {
-    auto life = Life::begin(directory_);
+    auto life = Life::begin({directory_});
     ASSERT_TRUE(life.ok());
-    ASSERT_TRUE((*life)->record_horizon(horizon, 900).ok());
+    ASSERT_TRUE((*life)->record_horizon(horizon, {.earliest_ns = 900}).ok());
   }
-  auto life = Life::begin(directory_);
+  auto life = Life::begin({directory_});
   ASSERT_TRUE(life.ok());
-  EXPECT_EQ((*life)->leases_before(), horizon);
+  EXPECT_EQ((*life)->start().leases.horizon, horizon);
 }
 
 TEST_F(LifeTest, AStateDirectoryOfFormat12KeepsItsHorizons) {
@@ -95,9 +97,9 @@ TEST_F(LifeTest, AStateDirectoryOfFormat12KeepsItsHorizons) {
   LeaseHorizon horizon(345);
   horizon.raise(7, 900);
   for (int start = 0; start < 2; ++start) {
-    const auto life = Life::begin(directory_);
-    EXPECT_EQ(life.value()->leases_before(), horizon);
-    EXPECT_EQ(life.value()->written_before_boot(), 300);
+    const auto life = Life::begin({directory_});
+    EXPECT_EQ(life.value()->start().leases.horizon, horizon);
+    EXPECT_EQ(life.value()->start().written_before_boot(), 300);
   }
 }
 
@@ -105,13 +107,14 @@ TEST_F(LifeTest, AStateDirectoryOfFormat12KeepsItsHorizons) {
 TEST_F(LifeTest, AClockThatWasSetBetweenTwoLivesIsNoticed) {
   constexpr Nanoseconds kThen = 1000 * kSecond;
   {
-    auto life = Life::begin(directory_);
+    auto life = Life::begin({directory_});
     ASSERT_TRUE(life.ok());
-    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(kThen + 9 * kSecond), kThen).ok());
+    ASSERT_TRUE(
+        (*life)->record_horizon(LeaseHorizon(kThen + 9 * kSecond), {.earliest_ns = kThen}).ok());
   }
-  auto life = Life::begin(directory_);
+  auto life = Life::begin({directory_});
   ASSERT_TRUE(life.ok());
-  const Interval expected = (*life)->expected_time(std::chrono::hours(1));
+  const Interval expected = (*life)->start().expected_time(std::chrono::hours(1), {boottime_ns()});
   constexpr Nanoseconds kTheTestsOwnTime = 60 * kSecond;
   EXPECT_GE(expected.earliest, kThen);
   EXPECT_LT(expected.latest, kThen + kTheTestsOwnTime);
@@ -122,11 +125,11 @@ TEST_F(LifeTest, OnlyTheOptionLetsAClusterBeginWithLowEpochs) {
     std::filesystem::remove_all(directory_);
     std::filesystem::create_directories(directory_);
     std::ofstream(directory_ + "/new").close();
-    const auto life = Life::begin(directory_, 1, "",
-                                  {.wait_ns = 1, .new_service = by_option, .in_cluster = true});
+    const auto life = Life::begin(
+        {directory_}, {.unknown_wait = Duration(1), .new_service = by_option, .in_cluster = true});
     ASSERT_TRUE(life.ok());
-    EXPECT_EQ(life.value()->why_past_unknown(), "");
-    EXPECT_EQ(life.value()->may_be_outdated(), !by_option);
+    EXPECT_TRUE(life.value()->start().knows_past());
+    EXPECT_EQ(life.value()->start().record.may_be_outdated, !by_option);
   }
 }
 
@@ -134,32 +137,33 @@ TEST_F(LifeTest, WithoutATraceTheEpochPassesTheTimeOfDay) {
   std::filesystem::create_directories(directory_);
   std::ofstream(directory_ + "/life") << "epoch 5 horizon_tai_ns 0";
   const std::uint32_t today = epoch_around(token_at_unix(std::time(nullptr) * kSecond));
-  const auto life = Life::begin(directory_, 1, "", {.wait_ns = 1});
+  const auto life = Life::begin({directory_}, {.unknown_wait = Duration(1)});
   EXPECT_GT(life.value()->epoch(), today);
-  EXPECT_EQ(life.value()->epochs_skipped(), life.value()->epoch() - 6);
-  EXPECT_TRUE(life.value()->token_start().needs_lanes);
-  EXPECT_EQ(epoch_around(life.value()->token_start().given), life.value()->epoch() - 1);
+  EXPECT_EQ(life.value()->start().epochs_skipped, life.value()->epoch() - 6);
+  EXPECT_TRUE(life.value()->start().tokens.needs_lanes);
+  EXPECT_EQ(epoch_around(life.value()->start().tokens.given), life.value()->epoch() - 1);
 }
 
 TEST_F(LifeTest, ADirectoryStaysOutdatedUntilItsNodeHasJoined) {
-  const PastOptions past{.wait_ns = 1, .in_cluster = true, .trace_file = directory_ + "/trace"};
+  const Life::Paths paths{.directory = directory_, .trace = directory_ + "/trace"};
+  const cluster::StartOptions past{.unknown_wait = Duration(1), .in_cluster = true};
   const auto start = [&](bool joins) {
-    const auto life = Life::begin(directory_, 1, "", past);
-    const bool is_outdated = life.value()->may_be_outdated();
+    const auto life = Life::begin(paths, past);
+    const bool is_outdated = life.value()->start().record.may_be_outdated;
     life.value()->remember({.epoch = 9, .map_version = 1, .tokens_end = 77, .has_joined = joins});
-    EXPECT_TRUE(life.value()->record_horizon(LeaseHorizon(kSecond), 0).ok());
+    EXPECT_TRUE(life.value()->record_horizon(LeaseHorizon(kSecond), {.earliest_ns = 0}).ok());
     return is_outdated;
   };
   EXPECT_TRUE(start(false));
   EXPECT_TRUE(start(true));
   EXPECT_FALSE(start(false));
-  EXPECT_EQ(Life::begin(directory_, 1, "", past).value()->tokens_end(), 77U);
+  EXPECT_EQ(Life::begin(paths, past).value()->tokens_end(), 77U);
 }
 
 TEST_F(LifeTest, TwoDoNotLiveInOneDirectory) {
-  auto life = Life::begin(directory_);
+  auto life = Life::begin({directory_});
   ASSERT_TRUE(life.ok());
-  const auto second = Life::begin(directory_);
+  const auto second = Life::begin({directory_});
   ASSERT_FALSE(second.ok());
   EXPECT_NE(second.error().message.find("another driftlockd"), std::string::npos);
 }
@@ -168,68 +172,68 @@ TEST_F(LifeTest, TwoDoNotLiveInOneDirectory) {
 TEST_F(LifeTest, AHomeIsThisDirectorysAndNoCopys) {
   std::uint64_t home = 0;
   for (int i = 0; i < 2; ++i) {
-    auto life = Life::begin(directory_);
+    auto life = Life::begin({directory_});
     ASSERT_TRUE(life.ok());
-    EXPECT_NE((*life)->home(), 0U);
+    EXPECT_NE((*life)->start().record.home, 0U);
     if (i > 0) {
-      EXPECT_EQ((*life)->home(), home);
+      EXPECT_EQ((*life)->start().record.home, home);
     }
-    home = (*life)->home();
+    home = (*life)->start().record.home;
   }
   const std::string copy = directory_ + "-copy";
   std::filesystem::copy(directory_, copy, std::filesystem::copy_options::recursive);
-  auto copied = Life::begin(copy);
+  auto copied = Life::begin({copy});
   ASSERT_TRUE(copied.ok());
-  EXPECT_NE((*copied)->home(), home);
+  EXPECT_NE((*copied)->start().record.home, home);
   std::filesystem::remove_all(copy);
 }
 
 TEST_F(LifeTest, WhatWasSeenInTheClusterIsOnTheDiskWithTheNextRecord) {
   {
-    auto life = Life::begin(directory_);
+    auto life = Life::begin({directory_});
     ASSERT_TRUE(life.ok());
     EXPECT_FALSE((*life)->has_unrecorded_news());
     (*life)->remember({.epoch = 70, .map_version = 60});
     EXPECT_TRUE((*life)->has_unrecorded_news());
-    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(5), 0).ok());
+    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(5), {.earliest_ns = 0}).ok());
     EXPECT_FALSE((*life)->has_unrecorded_news());
   }
-  auto next = Life::begin(directory_);
+  auto next = Life::begin({directory_}, {.in_cluster = true});
   ASSERT_TRUE(next.ok());
   EXPECT_EQ((*next)->epoch(), 71U);
-  EXPECT_EQ((*next)->map_version_before(), 60U);
-  EXPECT_EQ((*next)->leases_before().of_all(), 5);
+  EXPECT_EQ((*next)->start().record.map_version, 60U);
+  EXPECT_EQ((*next)->start().leases.horizon.of_all(), 5);
 }
 
 // State directory 1, as 80076e9 wrote it.
 TEST_F(LifeTest, AStateDirectoryOfTheFirstFormatOpens) {
   std::filesystem::create_directories(directory_);
   std::ofstream(directory_ + "/life") << "epoch 12 horizon_tai_ns 345\n";
-  auto life = Life::begin(directory_);
+  auto life = Life::begin({directory_});
   ASSERT_TRUE(life.ok()) << life.error().message;
   EXPECT_EQ((*life)->epoch(), 13U);
-  EXPECT_EQ((*life)->leases_before().of_all(), 345);
-  EXPECT_EQ((*life)->map_version_before(), 0U);
+  EXPECT_EQ((*life)->start().leases.horizon.of_all(), 345);
+  EXPECT_EQ((*life)->start().record.map_version, 0U);
   // It does not say when it was written: no earlier than the longest lease before.
-  EXPECT_EQ((*life)->expected_time(Duration(20)).earliest, 325);
-  EXPECT_EQ((*life)->expected_time(Duration(20)).latest, kNever);
+  EXPECT_EQ((*life)->start().expected_time(Duration(20), {boottime_ns()}).earliest, 325);
+  EXPECT_EQ((*life)->start().expected_time(Duration(20), {boottime_ns()}).latest, kNever);
 }
 
 TEST_F(LifeTest, AStateDirectoryOfTheSecondFormatIsBelieved) {
   std::filesystem::create_directories(directory_);
   std::ofstream(directory_ + "/life") << "epoch 12 horizon_tai_ns 345 map_version 4 written 300 "
                                          "longer 7:900 home 5 place b:1:2 ended 1\n";
-  auto life = Life::begin(directory_, 1, "", {.wait_ns = kSecond});
+  auto life = Life::begin({directory_}, {.unknown_wait = Duration(kSecond)});
   ASSERT_TRUE(life.ok()) << life.error().message;
-  EXPECT_EQ((*life)->why_past_unknown(), "");
-  EXPECT_EQ((*life)->epoch() - (*life)->epochs_skipped(), 13U);
-  EXPECT_EQ((*life)->leases_before().of(7), 900);
+  EXPECT_TRUE((*life)->start().knows_past());
+  EXPECT_EQ((*life)->epoch() - (*life)->start().epochs_skipped, 13U);
+  EXPECT_EQ((*life)->start().leases.horizon.of(7), 900);
 }
 
 TEST_F(LifeTest, ADamagedFileIsNotTakenForANewLife) {
-  { ASSERT_TRUE(Life::begin(directory_).ok()); }
+  { ASSERT_TRUE(Life::begin({directory_}).ok()); }
   std::ofstream(directory_ + "/life", std::ios::trunc) << "epo";
-  const auto life = Life::begin(directory_);
+  const auto life = Life::begin({directory_});
   ASSERT_FALSE(life.ok());
   EXPECT_NE(life.error().message.find("damaged"), std::string::npos);
 }

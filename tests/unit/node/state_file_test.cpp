@@ -67,15 +67,15 @@ TEST_F(StateFile, AHorizonInMemoryOutlivesTheProcess) {
   const std::string state = directory_ + "/state";
   const Nanoseconds step_ns = 7200 * kSecond;  // back, between the two records
   {
-    auto life = Life::begin(state, 1, standby);
+    auto life = Life::begin({state, standby});
     ASSERT_TRUE(life.ok()) << life.error().message;
-    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(1000), 0).ok());
-    ASSERT_TRUE((*life)->record_standby(600 * kSecond - step_ns, -step_ns).ok());
+    ASSERT_TRUE((*life)->record_horizon(LeaseHorizon(1000), {.earliest_ns = 0}).ok());
+    ASSERT_TRUE((*life)->record_fallback_horizon({600 * kSecond - step_ns}, {-step_ns}).ok());
   }
-  auto next = Life::begin(state, 1, standby);
+  auto next = Life::begin({state, standby});
   ASSERT_TRUE(next.ok());
-  EXPECT_GT((*next)->earlier_leases().unrecorded, Duration::zero());
-  EXPECT_LE((*next)->earlier_leases().unrecorded, Duration(step_ns / 2));
+  EXPECT_GT((*next)->start().leases.unrecorded, Duration::zero());
+  EXPECT_LE((*next)->start().leases.unrecorded, Duration(step_ns / 2));
 }
 
 // State directory 14: the wait stays owed until a horizon covers it.
@@ -83,26 +83,26 @@ TEST_F(StateFile, AHorizonInMemoryThatMayBeLostIsWaitedFor) {
   const std::string standby = directory_ + "/memory";
   std::filesystem::create_directories(standby);
   const auto begin = [&] {
-    return std::move(Life::begin(directory_ + "/state", 1, standby).value());
+    return std::move(Life::begin({directory_ + "/state", standby}).value());
   };
   const std::string stem = begin()->memory_stem();
-  EXPECT_EQ(begin()->earlier_leases().unrecorded, Duration::zero());
+  EXPECT_EQ(begin()->start().leases.unrecorded, Duration::zero());
   std::filesystem::remove(stem);
   for (int i = 0; i < 2; ++i)
-    EXPECT_EQ(begin()->earlier_leases().unrecorded, std::chrono::seconds(8));
-  ASSERT_TRUE(begin()->record_horizon(LeaseHorizon(1000), 0, true).ok());
+    EXPECT_EQ(begin()->start().leases.unrecorded, std::chrono::seconds(8));
+  ASSERT_TRUE(begin()->record_horizon(LeaseHorizon(1000), {.earliest_ns = 0}, true).ok());
   EXPECT_TRUE(std::filesystem::is_empty(standby));
-  EXPECT_EQ(begin()->earlier_leases().unrecorded, Duration::zero());
+  EXPECT_EQ(begin()->start().leases.unrecorded, Duration::zero());
 }
 
 TEST_F(StateFile, ReadsTheHorizonInMemoryOfAnEarlierRelease) {
   const std::string standby = directory_ + "/memory";
   std::filesystem::create_directories(standby);
   const std::string state = directory_ + "/state";
-  ASSERT_TRUE(Life::begin(state, 1, standby).value()->record_standby(1, 0).ok());
+  ASSERT_TRUE(Life::begin({state, standby}).value()->record_fallback_horizon({1}, {0}).ok());
   for (const auto& file : std::filesystem::directory_iterator(standby))
     std::ofstream(file.path()) << "5000    \n";
-  EXPECT_EQ(Life::begin(state, 1, standby).value()->leases_before().last(), 5000);
+  EXPECT_EQ(Life::begin({state, standby}).value()->start().leases.horizon.last(), 5000);
 }
 
 }  // namespace state_file_test

@@ -1,0 +1,1 @@
+start_sources = files('life_record.cpp', 'start.cpp')
