@@ -297,8 +297,8 @@ void Locking::settle_confirmation(Flight& flight, const wire::Reply& reply, cons
     // The early grant moves like any other lock, or its slot is served here again shortly.
     if (held->early == EarlyUse::kTelling) held->early = EarlyUse::kUntold;
     held->confirm_at_ns = now.local_ns + kElsewhereNs;
-  } else if (held != nullptr && held->releasing == 0) {
-    held_.revoke(token);
+  } else if (held != nullptr && held->releasing == 0 && held->early != EarlyUse::kNone) {
+    held_.revoke(token);  // otherwise a reclaim has overtaken this request, and decides
   }
   finish(flight, Verdict::kAnswered, reply, now);
 }
