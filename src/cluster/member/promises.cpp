@@ -139,6 +139,8 @@ void Promises::received(const PeerMessage& message) {
   vouching_.heard(message, now);
   if (context_.is_member()) {
     view_.told_renewals().heard_as_member(message);
+    // The answer shows whether this coordinator is the peer's.
+    if (view_.told_renewals().has_unrecorded_renewal(peers_)) tenure_.renew_soon();
   } else {
     view_.told_renewals().heard(message);
   }

@@ -13,8 +13,11 @@ Nanoseconds Tenure::serve_until() const {
   if (context_.phase == MemberPhase::kLeaving &&
       (view_.map().count_of(self_.id) == 0 || view_.revisions().nodes < view_.revisions().map))
     return kLongAgo;
-  const bool may = (context_.is_member() || context_.phase == MemberPhase::kPutBack) && may_serve();
-  return may ? lease_.end() : kLongAgo;
+  // After a restore, all nodes serve until their leases end. But a peer that renews at another
+  // coordinator grants the same locks.
+  const bool outlasts_restore = context_.phase == MemberPhase::kPutBack &&
+                                !view_.told_renewals().has_unrecorded_renewal(view_.peers());
+  return (context_.is_member() || outlasts_restore) && may_serve() ? lease_.end() : kLongAgo;
 }
 
 // Called before and after everything that may change the lease.

@@ -43,6 +43,15 @@ std::optional<NodeId> ToldRenewals::find_elsewhere(const Voters& voters, const P
   return found;
 }
 
+bool ToldRenewals::has_unrecorded_renewal(const Peers& peers) const {
+  return std::ranges::any_of(told_, [&](const auto& each) {
+    const auto& [id, told] = each;
+    const auto peer = peers.find(id);
+    return told.revision != 0 && told.renewed_at_ns > joined_at_ns_ && peer != peers.end() &&
+           peer->second.lapsed && !is_on_record(id, peer->second);
+  });
+}
+
 Nanoseconds ToldRenewals::horizon_elsewhere(Nanoseconds now_ns) const {
   Nanoseconds horizon_ns = kLongAgo;
   for (const auto& [id, told] : told_) {

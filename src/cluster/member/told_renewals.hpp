@@ -43,6 +43,9 @@ class ToldRenewals {
   // it may be cut off, and serve on.
   [[nodiscard]] std::optional<NodeId> find_elsewhere(const Voters& voters, const Peers& peers,
                                                      Nanoseconds since_ns);
+  // Whether a peer that seems dead has renewed since this node's join, and its record does not show
+  // that.
+  [[nodiscard]] bool has_unrecorded_renewal(const Peers& peers) const;
   // The end of the leases that such voters have given there. One that was removed may have served
   // until `now_ns`.
   [[nodiscard]] Nanoseconds horizon_elsewhere(Nanoseconds now_ns) const;

@@ -141,6 +141,8 @@ TEST_P(LostMachines, StopServingOnceTheyHearTheSurvivor) {
   bring_back();
   ASSERT_EQ(world_.served_by_all(), 2 * kSlotCount) << world_.describe();
   world_.node(0).reaches_peers = true;
+  world_.run(world_.options.grace_ns / 8);
+  EXPECT_EQ(world_.served_by_all(), kSlotCount) << world_.describe();
   world_.run(10 * kSecond);
   expect_only_the_survivor();
 }
