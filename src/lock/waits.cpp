@@ -9,6 +9,7 @@ namespace {
 constexpr Nanoseconds kComebackNs = 60 * kSecond;
 constexpr std::uint32_t kPassedMax = 1024;  // the most waiters that a returning one may overtake
 constexpr Nanoseconds kCallAgainNs = 20 * kMillisecond;  // a push may be lost
+constexpr Nanoseconds kRecountNs = 100 * kMillisecond;
 
 }  // namespace
 
@@ -38,7 +39,22 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
 void Waits::set_deadline(std::uint32_t claim, Nanoseconds wait_ns, const ClockReading& now) {
   const std::uint32_t timer = timer_of(claim);
   deadlines_[timer] = saturating_add(authority_.leases.steady(now.tai.latest), wait_ns);
-  timers_.schedule(timer, deadlines_[timer]);
+  const bool is_wide = now.state != ClockState::kLost && now.tai.half_width() > kRecountNs;
+  const Nanoseconds wait_ms = wait_ns / kMillisecond + 1;
+  recounted_ms_[timer] = is_wide && wait_ms < UINT32_MAX ? static_cast<std::uint32_t>(wait_ms) : 0;
+  recount(timer, now);
+}
+
+// A wait counts from `latest`, which is far ahead while the bound covers a step. If the bound
+// narrows, the wait ends sooner by counting anew.
+void Waits::recount(std::uint32_t timer, const ClockReading& now) {
+  Nanoseconds& deadline_ns = deadlines_[timer];
+  if (recounted_ms_[timer] == 0) return timers_.schedule(timer, deadline_ns);
+  const Nanoseconds wait_ns = recounted_ms_[timer] * kMillisecond;
+  const Nanoseconds earliest_ns = authority_.leases.steady(now.tai.earliest);
+  deadline_ns = std::min(deadline_ns, authority_.leases.steady(now.tai.latest) + wait_ns);
+  if (earliest_ns + wait_ns >= deadline_ns) recounted_ms_[timer] = 0;
+  timers_.schedule(timer, std::min(deadline_ns, earliest_ns + kRecountNs));
 }
 
 std::uint32_t Waits::parked_at(std::uint32_t session, std::uint64_t place) const {

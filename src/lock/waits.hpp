@@ -27,6 +27,7 @@ class Waits {
         early_(early),
         timers_(ledger.options.locks.claims_max, memory),
         deadlines_(ledger.options.locks.claims_max, memory),
+        recounted_ms_(ledger.options.locks.claims_max, memory),
         evictions_(std::min(ledger.sessions.capacity(), ledger.locks.claims_max() + 1), memory) {}
 
   struct Wanted {
@@ -79,7 +80,7 @@ class Waits {
       } else if (ledger_.locks.claim(claim).wait_kind == WaitKind::kParked) {
         push_call(claim, now);
       } else {
-        timers_.schedule(timer, deadlines_[timer]);
+        recount(timer, now);
       }
     });
   }
@@ -94,6 +95,7 @@ class Waits {
     return std::uint64_t{claim} << 32U | ledger_.locks.claim(claim).parked_as;
   }
   void set_deadline(std::uint32_t claim, Nanoseconds wait_ns, const ClockReading& now);
+  void recount(std::uint32_t timer, const ClockReading& now);
   void push_call(std::uint32_t claim, const ClockReading& now);
   void put_before_later(std::uint32_t claim);
 
@@ -111,10 +113,11 @@ class Waits {
   Authority& authority_;
   EarlyGrants& early_;
   TimerWheel timers_;
-  std::pmr::vector<Nanoseconds> deadlines_;  // steady: see LeaseClock
-  std::pmr::vector<Evictions> evictions_;    // by session
-  std::uint32_t parked_ = 0;                 // a running number
-  Nanoseconds began_ns_ = kNever;            // start of this incarnation
+  std::pmr::vector<Nanoseconds> deadlines_;       // steady: see LeaseClock
+  std::pmr::vector<std::uint32_t> recounted_ms_;  // the length of a wait; 0: its deadline is final
+  std::pmr::vector<Evictions> evictions_;         // by session
+  std::uint32_t parked_ = 0;                      // a running number
+  Nanoseconds began_ns_ = kNever;                 // start of this incarnation
 };
 
 }  // namespace driftlock
