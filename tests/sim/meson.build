@@ -15,6 +15,8 @@ searches = {
   'large_cluster_survives': [10, 77, '--nodes 9 --survive'],
   'three_nodes': [15, 200, '--nodes 3 --faults all'],
   'availability': [77, 154, '--nodes 3 --survive'],
+  'confinement_1': [8, 300, '--nodes 1 --confine'],
+  'confinement_3': [4, 200, '--nodes 3 --confine'],
   'safeguards': [18, 72, '--nodes 3 --compare'],
   'wrong_reboots': [15, 300, '--nodes 3 --faults all --wrong-reboots --kept-locks'],
   'wrong_reboots_of_one': [50, 1000, '--nodes 1 --faults all --wrong-reboots'],
@@ -42,6 +44,9 @@ foreach name, search : searches
 endforeach
 # Seeds that have failed, with the faults that sufficed.
 foreach name, options : {
+  'wait_begins_under_a_doubted_step': '--seed 58396442 --faults node-crash,node-set-back,node-suspect,source-step --duration 8 --often 10 --advances',
+  'pushes_take_several_bursts': '--seed 334 --faults reorder,replay,etcd-slow,leap-second --duration 2 --often 4 --clients 100 --nodes 5 --keys 300',
+  'reclaim_overtakes_a_keep': '--seed 60708180 --faults node-crash,reorder,replay --duration 4 --often 6 --advances',
   'bound_narrows_over_a_crash': '--seed 127003 --faults all --resume --early-stamps --advances --predict act',
   'lease_from_a_wide_bound_is_reclaimed': '--seed 590 --faults node-crash,node-suspect,client-pause --often 6',
   'crash_before_the_first_tokens_are_recorded': '--seed 501403 --faults node-crash,node-holdover,node-lost,client-pause --often 6',

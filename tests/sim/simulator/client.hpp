@@ -38,6 +38,9 @@ struct ClientPlan {
   // The check of availability, if not 0. Each task has a lock to itself: every second task keeps
   // it, and the others take it again and again, and must get it within this time.
   Nanoseconds wait_max_ns = 0;
+  std::uint32_t first_key = 0;
+  std::uint32_t own_keys = 1;
+  bool keeps_all = false;  // in every task, and other clients want the same locks
   bool is_healthy = true;  // false: its own path to a node fails, so it may lose locks or wait
 };
 

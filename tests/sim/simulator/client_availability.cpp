@@ -4,7 +4,8 @@
 namespace driftlock::sim {
 
 void SimClient::acquire_own(Task& task, std::size_t index) {
-  task.operation = operation_on(plan_.index * plan_.tasks + static_cast<std::uint32_t>(index));
+  task.operation =
+      operation_on(plan_.first_key + static_cast<std::uint32_t>(index) % plan_.own_keys);
   task.operation.wait_ns = task.operation.patience_ns = 3 * plan_.wait_max_ns;
   task.doing = Doing::kAcquiring;
   submit(task, task.operation);
@@ -29,6 +30,7 @@ void SimClient::look_at_own(Task& task, std::size_t index) {
     return events_.violate("availability", "client " + std::to_string(plan_.index) + " has lost k" +
                                                std::to_string(hold.key));
   }
+  if (working_ && plan_.keeps_all) return plan_act(index, kSecond);
   if (working_ && index % 2 == 0) return plan_act(index, 100 * kMillisecond);
   release(task);
 }

@@ -76,7 +76,7 @@ Operation SimClient::operation_on(std::uint32_t key) const {
   const KeyPlan& plan = oracle_.plan_of(key);
   Operation operation;
   operation.op = Op::kAcquire;
-  operation.name = client::LockName(plan.fence ? kFenceNamespace : kWaitNamespace, key_name(key));
+  operation.name = client::LockName(plan.namespace_id, key_name(key));
   if (plan.permits != 0) {
     operation.mode = wire::Mode::kSemaphore;
     operation.permits = 1;

@@ -182,6 +182,7 @@ bool can_happen(FaultKind kind, const SimOptions& options) {
 }
 
 std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients) {
+  if (options.confines) return plan_confined_faults(options, clients);
   if (options.compare) return plan_compared_faults(options);
   if (options.survive) return plan_survived_faults(options);
   std::vector<Fault> plan;

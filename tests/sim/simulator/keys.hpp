@@ -6,13 +6,13 @@
 
 namespace driftlock::sim {
 
+inline constexpr std::uint16_t kWaitNamespace = 1;
+inline constexpr std::uint16_t kFenceNamespace = 2;  // whose locks may be taken over
+
 struct KeyPlan {
   std::uint16_t permits = 0;  // of a semaphore; 0: a reader-writer lock
-  bool fence = false;         // in the namespace that may be taken over
+  std::uint16_t namespace_id = kWaitNamespace;
 };
-
-inline constexpr std::uint16_t kWaitNamespace = 1;
-inline constexpr std::uint16_t kFenceNamespace = 2;
 
 inline std::string key_name(std::uint32_t key) {
   std::string name = "k" + std::to_string(key);

@@ -86,7 +86,8 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (options.nodes != 1) line += " --nodes " + std::to_string(options.nodes);
   if (options.keys != 0) line += " --keys " + std::to_string(options.keys);
   if (!options.core.empty()) line += " --core '" + options.core + "'";
-  if (options.survive) line += options.compare ? " --compare" : " --survive";
+  if (options.survive)
+    line += options.confines ? " --confine" : options.compare ? " --compare" : " --survive";
   if (!options.has_safeguards) line += " --no-safeguards";
   if (options.reboots) line += " --wrong-reboots";
   if (options.loses_state) line += " --lose-state";
@@ -296,6 +297,8 @@ int main(int argc, char** argv) {
                "default settings and one incident that a cluster survives: no lock may be lost");
   app.add_flag("--compare", options.compare,
                "default settings and harder incidents: no lock may be lost because of a safeguard");
+  app.add_flag("--confine", options.confines,
+               "teams with hundreds of locks die with nodes: no other namespace may wait");
   app.add_flag("!--no-safeguards", options.has_safeguards,
                "without gossip, client reach and the disk watch");
   app.add_option("--core", options.core, "a command that runs the core of every second client");
@@ -324,9 +327,10 @@ int main(int argc, char** argv) {
   CLI11_PARSE(app, argc, argv);
   arguments.one = seed->count() > 0;
   options.duration_ns = static_cast<Nanoseconds>(arguments.duration_s * 1e9);
-  options.survive = options.survive || options.compare;
+  options.survive = options.survive || options.compare || options.confines;
   if (options.compare && options.has_safeguards) options.predict = PredictionMode::kAct;
-  if (options.survive && (options.nodes < 2 || options.duration_ns < 20 * kSecond)) {
+  if (options.survive &&
+      ((options.nodes < 2 && !options.confines) || options.duration_ns < 20 * kSecond)) {
     std::fprintf(stderr,
                  "--survive and --compare need --nodes 2 or more, and --duration 20 or more\n");
     return 2;

@@ -48,7 +48,12 @@ SimOptions draw_mix(const SimOptions& options) {
     mix.duration_ns = 2 * kSecond;
   }
   draw_faults(random, mix);
-  return mix;
+  if (!random.chance(0.01)) return mix;
+  SimOptions teams = options;
+  teams.is_mix = false;
+  teams.nodes = mix.nodes;
+  teams.survive = teams.confines = true;
+  return teams;
 }
 
 }  // namespace driftlock::sim

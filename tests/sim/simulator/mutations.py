@@ -77,6 +77,9 @@ MUTATIONS = [
         (START, "  if (found.has_ended ||", "  if (MUTANT || found.has_ended ||")]),
     ("former-roster-not-carried", "a second restart forgets the holders that had not returned after the first", [
         (SINGLE, "    sessions.append_range(roster.carried);", "    if (!MUTANT) sessions.append_range(roster.carried);")]),
+    ("namespaces-unlisted", "a silent client with many locks delays all namespaces", [
+        (ROSTER, "if (news.add_namespace(locks.namespace_of(locks.lock_of(claim)))) continue;",
+         "if (!MUTANT && news.add_namespace(locks.namespace_of(locks.lock_of(claim)))) continue;")]),
     ("ready-after-ignored", "a restarted node grants at once", [
         (OWNERSHIP, "if (has_unknown_holders(now, duty)) return wire::Status::kNotReady;",
          "if (has_unknown_holders(now, duty) && !MUTANT) return wire::Status::kNotReady;")]),

@@ -244,7 +244,10 @@ void SimNode::turn() {
   if (now.state == ClockState::kLost) monitor_.excuse();
   notice_step(now);
   monitor_.turn_begins(now);
-  static_cast<void>(fast_path_->poll());
+  // The monitor judges a turn's grants together, and their pushes may take several bursts.
+  constexpr int kBurstsMax = 64;
+  for (int burst = 0; burst < kBurstsMax && (burst == 0 || engine_->has_push()); ++burst)
+    static_cast<void>(fast_path_->poll());
   grant_in_advance(now);
   predict(now);
   for (const SimPort::Sent& sent : port_.sent) {

@@ -112,6 +112,7 @@ struct SimOptions {
   // With `survive`: the incident is one that a cluster need not survive. A loss of availability
   // counts only if the same seed has none without the safeguards.
   bool compare = false;
+  bool confines = false;  // with `survive`: see teams.hpp
   bool has_safeguards = true;
   // Nodes reboot, and the first node's clock is then wrong by up to a day, and does not know it.
   bool reboots = false;
@@ -188,6 +189,8 @@ struct Verdict {
 [[nodiscard]] std::vector<Fault> plan_faults(const SimOptions& options, std::uint32_t clients);
 
 [[nodiscard]] std::vector<Fault> plan_survived_faults(const SimOptions& options);
+[[nodiscard]] std::vector<Fault> plan_confined_faults(const SimOptions& options,
+                                                      std::uint32_t clients);
 [[nodiscard]] std::vector<Fault> plan_compared_faults(const SimOptions& options);
 
 [[nodiscard]] Verdict run_seed(const SimOptions& options);

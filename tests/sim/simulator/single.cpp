@@ -5,8 +5,9 @@
 
 namespace driftlock::sim {
 
-SimSingle::SimSingle(Events& events, SimNode& node, Random random)
-    : events_(events),
+SimSingle::SimSingle(Events& events, SimNode& node, Random random, bool keeps_memory)
+    : keeps_memory_(keeps_memory),
+      events_(events),
       node_(node),
       random_(random),
       thread_(events, node, Random(random_.next(), 1)) {
@@ -38,7 +39,7 @@ void SimSingle::remember(const cluster::Remembered& past) {
 std::vector<FormerRoster> SimSingle::begin_roster() {
   std::vector<FormerRoster> rosters;
   if (auto roster = RosterCopy::read(std::exchange(roster_memory_, {}))) rosters.push_back(*roster);
-  const auto room = static_cast<std::uint32_t>(random_.chance(0.05) ? random_.below(8) : 1000);
+  const auto room = static_cast<std::uint32_t>(loses_memory(0.05) ? random_.below(8) : 1000);
   roster_.emplace(RosterOwner{node_.epoch(), 1}, [this, room](std::size_t bytes) {
     if (bytes > RosterCopy::bytes_for(room)) return std::span<std::byte>();
     roster_memory_.resize(bytes);
@@ -50,7 +51,7 @@ std::vector<FormerRoster> SimSingle::begin_roster() {
 void SimSingle::start() {
   node_.decide_start();
   std::vector<FormerRoster> rosters = begin_roster();
-  if (random_.chance(0.03)) node_.machine().lose_fallback();
+  if (loses_memory(0.03)) node_.machine().lose_fallback();
   node_.start(&*roster_);
   remembers_at_ = {};
   cluster::NodeRecord record;
@@ -76,7 +77,7 @@ void SimSingle::crashed() {
   single_.reset();
   if (writing_) write(random_.chance(0.5));
   // The process dies within a change of the roster.
-  if (!roster_memory_.empty() && random_.chance(0.05))
+  if (!roster_memory_.empty() && loses_memory(0.05))
     std::fill_n(roster_memory_.begin(), 4, std::byte{});
 }
 

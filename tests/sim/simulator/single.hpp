@@ -15,7 +15,7 @@ namespace driftlock::sim {
 
 class SimSingle final : private cluster::SingleHost {
  public:
-  SimSingle(Events& events, SimNode& node, Random random);
+  SimSingle(Events& events, SimNode& node, Random random, bool keeps_memory = false);
 
   void start();
   void crashed();
@@ -40,6 +40,11 @@ class SimSingle final : private cluster::SingleHost {
   void write(bool is_finished);
   void finish();
 
+  [[nodiscard]] bool loses_memory(double chance) {
+    return random_.chance(chance) && !keeps_memory_;
+  }
+
+  const bool keeps_memory_;  // the roster and the fallback horizon outlast every crash
   Events& events_;
   SimNode& node_;
   Random random_;

@@ -1,10 +1,11 @@
 // The incidents of a run at the daemon's default settings. --survive has one of those that
 // docs/failures.md says a cluster survives without losing a lock. --compare has one that may
-// mislead a safeguard.
+// mislead a safeguard. With --confine, teams die with a node.
 #include <array>
 
 #include "src/base/random.hpp"
 #include "tests/sim/simulator/options.hpp"
+#include "tests/sim/simulator/teams.hpp"
 
 namespace driftlock::sim {
 namespace {
@@ -165,6 +166,23 @@ std::vector<Fault> plan_survived_faults(const SimOptions& options) {
   }
   script.vary_cut();
   script.vary_crash();
+  return script.faults();
+}
+
+// Then a single node crashes up to three more times, or a cluster loses more nodes.
+std::vector<Fault> plan_confined_faults(const SimOptions& options, std::uint32_t clients) {
+  Script script(options);
+  for (std::uint32_t client = kSteadyClients; client < clients; ++client) {
+    script.at_all(FaultKind::kClientCrash, kLongNs);
+    script.limit_last_to_client(static_cast<int>(client));
+  }
+  const bool is_single = options.nodes == 1;
+  for (std::uint64_t left = 1 + options.seed % (is_single ? 4 : options.nodes - 1); left > 0;
+       --left) {
+    script.at_one(FaultKind::kNodeCrash, is_single ? script.ms(10, 100) : 6 * kSecond);
+    script.wait(is_single ? script.ms(150, 400) : script.ms(800, 1200));
+    script.choose_next_node(options.nodes);
+  }
   return script.faults();
 }
 

@@ -18,8 +18,6 @@ constexpr std::uint64_t kConfigurationsMax = 200'000;  // of one lock's history
 constexpr Nanoseconds kClockPublishedNs = 100 * kMillisecond;
 
 // With --survive.
-constexpr std::uint32_t kSteadyTasks = 8;
-constexpr std::uint32_t kSteadyClients = 3;
 constexpr Nanoseconds kDefaultTermNs = 5 * kSecond;
 
 // Less than a lease, unless the coordinator is slow.
@@ -52,7 +50,7 @@ std::vector<KeyPlan> choose_keys(Random& random, std::uint32_t count) {
     KeyPlan plan;
     if (i > 0 && random.chance(0.25))
       plan.permits = static_cast<std::uint16_t>(1 + random.below(3));
-    plan.fence = random.chance(0.15);
+    if (random.chance(0.15)) plan.namespace_id = kFenceNamespace;
     keys.push_back(plan);
   }
   return keys;
@@ -77,13 +75,14 @@ World::World(const SimOptions& options)
       random_(options.seed, 1),
       fault_random_(options.seed, 3),
       events_(options.trace),
-      client_count_(options.survive        ? kSteadyClients
+      teams_(plan_teams(options)),
+      client_count_(options.survive ? kSteadyClients + kClientsOfATeam *
+                                                           static_cast<std::uint32_t>(teams_.size())
                     : options.clients != 0 ? options.clients
                                            : static_cast<std::uint32_t>(2 + random_.below(5))),
       network_(events_, Random(options.seed, 4), client_count_, options.nodes, totals_),
-      oracle_(events_, options.survive
-                           ? std::vector<KeyPlan>(std::size_t{kSteadyClients} * kSteadyTasks)
-                           : choose_keys(random_, count_keys(random_, options))),
+      oracle_(events_, options.survive ? steady_keys(teams_)
+                                       : choose_keys(random_, count_keys(random_, options))),
       faults_(plan_faults(options, client_count_)) {
   if (options.survive || options.faults[static_cast<std::size_t>(FaultKind::kReplay)])
     network_.delay_errors();
@@ -114,7 +113,8 @@ void World::make_nodes() {
     place.node = std::make_unique<SimNode>(events_, network_, *place.monitor, plan,
                                            Random(options_.seed, 5 + 1000ULL * i));
     if (options_.nodes == 1)
-      place.single = std::make_unique<SimSingle>(events_, *place.node, Random(options_.seed, 79));
+      place.single = std::make_unique<SimSingle>(events_, *place.node, Random(options_.seed, 79),
+                                                 options_.confines);
   }
 }
 
@@ -122,8 +122,7 @@ void World::make_cluster() {
   if (options_.nodes == 1) return;
   std::vector<std::uint16_t> slots;
   for (std::uint32_t key = 0; key < oracle_.keys(); ++key) {
-    const client::LockName name(oracle_.plan_of(key).fence ? kFenceNamespace : kWaitNamespace,
-                                key_name(key));
+    const client::LockName name(oracle_.plan_of(key).namespace_id, key_name(key));
     slots.push_back(slot_of({name.namespace_id, {name.bytes.data(), name.length}}));
   }
   std::vector<Cluster::Place> places;
@@ -150,7 +149,8 @@ NodePlan World::node_plan() {
   NodePlan plan;
   plan.clustered = plan.engine.clustered = options_.nodes > 1;
   plan.engine.has_standby = options_.has_standbys();
-  const std::uint32_t size = std::max({1U, client_count_ / 10, options_.keys / 32});
+  std::uint32_t size = std::max({1U, client_count_ / 10, options_.keys / 32});
+  for (const Team& team : teams_) size += 1 + team.tasks / 40;
   plan.engine.sessions = {256 * size, 8, 2};
   // With fewer request slots than most clients want, sessions become wide.
   if (options_.seed % 4 == 3 && !options_.survive) plan.engine.sessions.slots_per_session = 3;
@@ -168,7 +168,7 @@ NodePlan World::node_plan() {
   }
   plan.predict = options_.predict;
   plan.early_stamps = options_.early_stamps;
-  plan.is_new_service = options_.seed % 5 < 2 && !options_.loses_state;
+  plan.is_new_service = (options_.seed % 5 < 2 && !options_.loses_state) || options_.confines;
   plan.engine.ticket_key = SecretKey{{random_.next(), random_.next(), 1, 2}};
   plan.engine.term_default_ns = options_.survive ? kDefaultTermNs : kSecond;
   plan.engine.term_max_ns = options_.survive ? kDefaultTermNs : 4 * kSecond;
@@ -183,6 +183,29 @@ void World::choose_clock(NodePlan& plan) {
   plan.drift = NodeTime::kDriftMax * random_.both_ways();
   plan.half_width_ns = random_.spread(kMicrosecond, (options_.survive ? 5 : 50) * kMillisecond);
   plan.horizon_step_ns = random_.spread(3 * kSecond, 6 * kSecond);
+}
+
+void World::make_steady(ClientPlan& plan) const {
+  const std::uint32_t index = plan.index;
+  plan.session = client::SessionOptions();
+  plan.session.client_id = index + 1;
+  plan.session.client_key = client_key(index + 1);
+  plan.first_key = index * kSteadyTasks;
+  plan.own_keys = plan.tasks = kSteadyTasks;
+  plan.think_ns = 300 * kMillisecond;
+  plan.wait_max_ns = longest_wait(faults_);
+  plan.is_healthy = std::ranges::none_of(faults_, [index](const Fault& fault) {
+    const bool dies = fault.kind == FaultKind::kClientCrash && fault.size != kEndsInOrder;
+    return (dies || fault.kind == FaultKind::kPartition) && fault.target == static_cast<int>(index);
+  });
+  if (index < kSteadyClients) return;
+  const Team& team = teams_[(index - kSteadyClients) / kClientsOfATeam];
+  plan.first_key = team.first_key;
+  plan.own_keys = team.keys;
+  plan.tasks = team.tasks;
+  plan.think_ns = team.think_ns;
+  plan.keeps_all = true;
+  plan.has_agent = false;
 }
 
 void World::make_clients() {
@@ -227,21 +250,11 @@ void World::make_clients() {
           static_cast<std::uint32_t>(random_.between(1, kLockDelayMaxNs / kMillisecond));
     }
     if (options_.resumes && (options_.seed + i) % 4 != 1) let_resume(plan.session, random_);
-    if (options_.survive) {
-      plan.session = client::SessionOptions();
-      plan.session.client_id = i + 1;
-      plan.session.client_key = client_key(i + 1);
-      plan.tasks = kSteadyTasks;
-      plan.think_ns = 300 * kMillisecond;
-      plan.wait_max_ns = longest_wait(faults_);
-      plan.is_healthy = std::ranges::none_of(faults_, [i](const Fault& fault) {
-        const bool dies = fault.kind == FaultKind::kClientCrash && fault.size != kEndsInOrder;
-        return (dies || fault.kind == FaultKind::kPartition) && fault.target == static_cast<int>(i);
-      });
-    }
+    if (options_.survive) make_steady(plan);
     if (options_.maps_at_open)
       plan.session.first_slot = Random(options_.seed, 900 + i).below(kSlotCount);
-    clients_.push_back(std::make_unique<SimClient>(events_, network_, oracle_, history_, plan,
+    check::History& history = plan.keeps_all && plan.own_keys == 1 ? unsearched_ : history_;
+    clients_.push_back(std::make_unique<SimClient>(events_, network_, oracle_, history, plan,
                                                    Random(options_.seed, 100 + i)));
   }
 }

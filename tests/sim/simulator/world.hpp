@@ -10,6 +10,7 @@
 #include "tests/sim/simulator/node.hpp"
 #include "tests/sim/simulator/single.hpp"
 #include "tests/sim/simulator/stray_holds.hpp"
+#include "tests/sim/simulator/teams.hpp"
 
 namespace driftlock::sim {
 
@@ -38,6 +39,7 @@ class World {
   void start(Place& place);
   void start_after(const Fault& fault, Place& place);
   void crash(Place& place);
+  void make_steady(ClientPlan& plan) const;
   void make_clients();
   [[nodiscard]] NodePlan node_plan();
   void choose_clock(NodePlan& plan);
@@ -68,10 +70,12 @@ class World {
   Random fault_random_;
   SimTotals totals_;
   Events events_;
+  std::vector<Team> teams_;
   std::uint32_t client_count_;
   Network network_;
   Oracle oracle_;
   check::History history_;
+  check::History unsearched_;  // hundreds of holds of one lock have too many orders
   std::vector<Fault> faults_;
   std::vector<Place> nodes_;
   Nanoseconds down_until_ns_ = kLongAgo;  // no node starts before then

@@ -227,7 +227,8 @@ void World::start_after(const Fault& fault, Place& place) {
   Random random(options_.seed, static_cast<std::uint64_t>(fault.until_ns) + place.index);
   // After a reboot, only the time of day tells a single node when its kept locks end.
   const bool needs_time = (options_.keeps_locks || options_.resumes) && sets_any_clock();
-  if (place.single != nullptr && !needs_time && random.chance(0.15)) place.single->reboot();
+  if (place.single != nullptr && !needs_time && random.chance(0.15) && !options_.confines)
+    place.single->reboot();
   const bool spares_single = place.single != nullptr && (options_.keeps_locks || options_.resumes);
   if (!options_.reboots || spares_single || (place.index != 0 && random.chance(0.5)))
     return start(place);
