@@ -172,6 +172,8 @@ test('run', python, args: [files('command/run_test.py'), driftlockd, driftlock_e
 unruly_job = executable('unruly_job', 'programs/unruly_job.c', dependencies: threads_dep)
 test('jobs', python, args: [files('command/jobs_test.py'), driftlockd, driftlock_exe, unruly_job],
   suite: 'integration', timeout: 600)
+test('memory', python, args: [files('restart/memory_test.py'), driftlockd, driftlock_exe],
+  suite: 'integration', timeout: 120)
 test('full_disk', python, args: [files('restart/full_disk_test.py'), driftlockd, driftlock_exe],
   kwargs: long_test, timeout: 300)
 test('leader', python,

@@ -148,7 +148,9 @@ TEST(SleepTimer, ALongerTimeoutLeavesItRunning) {
   EXPECT_LE(to_ns(left.it_value), 3600 * kSecond);
 }
 
-bool has_quota(const std::string& groups, const std::map<std::string, std::string>& files) {
+using Files = std::map<std::string, std::string>;
+
+auto ask_groups(auto question, const std::string& groups, const Files& files) {
   std::string folder = testing::TempDir() + "quota-XXXXXX";
   if (mkdtemp(folder.data()) == nullptr) throw std::system_error(errno, std::generic_category());
   const std::filesystem::path root = folder;
@@ -158,9 +160,24 @@ bool has_quota(const std::string& groups, const std::map<std::string, std::strin
   };
   write("proc/self/cgroup", groups);
   for (const auto& [name, text] : files) write("sys/fs/cgroup/" + name, text);
-  const bool found = has_cpu_quota(root);
+  const auto found = question(root);
   std::filesystem::remove_all(root);
   return found;
+}
+
+bool has_quota(const std::string& groups, const Files& files) {
+  return ask_groups(has_cpu_quota, groups, files);
+}
+
+TEST(MemoryLimit, IsTheLowestOfTheGroupAndThoseAboveIt) {
+  const std::string groups = "0::/a/b\n";
+  EXPECT_EQ(ask_groups(group_memory_limit, groups, {{"a/b/memory.max", "max\n"}}), std::nullopt);
+  EXPECT_EQ(ask_groups(group_memory_limit, groups,
+                       {{"a/b/memory.max", "9000\n"}, {"a/memory.max", "5000\n"}}),
+            5000);
+  EXPECT_EQ(ask_groups(group_memory_limit, "5:memory:/a\n",
+                       {{"memory/a/memory.limit_in_bytes", "7000\n"}}),
+            7000);
 }
 
 TEST(CpuQuota, OfVersion2) {
