@@ -26,7 +26,7 @@ jobs:
         debian: ${{ fromJSON(github.event_name == 'schedule' && '["12"]' || '["12", "13"]') }}
         suite: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["model", "tidy", "variants", "sweeps", "mutations", "package", "upgrade", "scale", "chaos", "bench", "eval",
+          && '["model", "tidy", "variants", "sweeps", "mutations", "package", "debian13", "upgrade", "scale", "chaos", "bench", "eval",
           "runtimes", "systems", "kubernetes", "sanitize", "threads"]' || '[""]') }}
     container:
       image: debian:${{ matrix.debian }}
