@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::uint64_t kOutdatedBytesMin = 1 << 16;  // that are worth writing the whole file
 constexpr int kSlowestUptime = 1000;                  // the uptime may run slow by 1 part in 1,000
+constexpr std::size_t kLoadedAtOnce = 4096;
 // A reboot prolongs each lock by the file's age, so the file is kept young.
 constexpr Duration kRewrittenAfter{60 * kSecond};
 
@@ -46,18 +47,33 @@ void LocalStore::erase(const std::string& key) {
 }
 
 // Skipped epochs must not look like a gap. Half a gap stays, so the engine stores the record anew.
-void LocalStore::load(const KeptContent& file, const ClockNow& now, const Uptime& uptime,
+void LocalStore::load(KeptContent file, const ClockNow& now, const Uptime& uptime,
                       std::uint32_t epochs_skipped) {
   DRIFTLOCK_ASSERT(revision_ == 1);
-  const Duration to_steady = steps_since(file, now, uptime) - now.steps();
-  for (const std::string& record : file.records) {
-    StoredHold hold = later_by(record, to_steady);
-    hold.highest_epoch += epochs_skipped - std::min(epochs_skipped, kEpochGapMin / 2);
+  file_to_steady_ = steps_since(file, now, uptime) - now.steps();
+  epochs_added_ = epochs_skipped - std::min(epochs_skipped, kEpochGapMin / 2);
+  unloaded_ = std::move(file.records);
+}
+
+void LocalStore::load_more() {
+  for (std::size_t i = 0; i < kLoadedAtOnce && is_loading(); ++i, unloaded_.pop_back()) {
+    StoredHold hold = later_by(unloaded_.back(), file_to_steady_);
+    hold.highest_epoch += epochs_added_;
     put(keys_.kept(slot_of(hold.name()), hold.token), encode(hold));
   }
+  if (is_loading()) return;
+  unloaded_.shrink_to_fit();
+  for (const CoordinatorRequest& request : std::exchange(postponed_, {})) begin(request);
+}
+
+bool LocalStore::concerns_kept(const CoordinatorRequest& request) const {
+  const auto kept = [this](const std::string& key) { return is_kept(key); };
+  return std::ranges::any_of(request.then, kept) || std::ranges::any_of(request.deletes, kept) ||
+         std::ranges::any_of(request.puts, kept, &KeyValue::key);
 }
 
 void LocalStore::begin(const CoordinatorRequest& request) {
+  if (is_loading() && concerns_kept(request)) return postponed_.push_back(request);
   CoordinatorAnswer answer;
   answer.id = request.id;
   answer.reached = true;
@@ -109,6 +125,7 @@ bool LocalStore::file_is_outdated(const ClockNow& now, const Uptime& uptime) con
 }
 
 std::optional<KeptWrite> LocalStore::next_write(const ClockNow& now, const Uptime& uptime) {
+  if (is_loading()) return std::nullopt;
   const bool is_outdated = file_is_outdated(now, uptime);
   if (writing_ || (unwritten_.empty() && (kept_bytes_ == 0 || !is_outdated))) return std::nullopt;
   writing_ = std::exchange(unwritten_, {});

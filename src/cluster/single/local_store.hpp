@@ -29,8 +29,11 @@ class LocalStore final : public Coordinator {
 
   // Both fill the store before the first request.
   void put(const std::string& key, std::string value);
-  void load(const KeptContent& file, const ClockNow& now, const Uptime& uptime,
+  void load(KeptContent file, const ClockNow& now, const Uptime& uptime,
             std::uint32_t epochs_skipped = 0);
+  // Takes the next of the file's records. Until the last one, requests about kept locks wait.
+  void load_more();
+  [[nodiscard]] bool is_loading() const { return !unloaded_.empty(); }
 
   void begin(const CoordinatorRequest& request) override;
   [[nodiscard]] bool next(CoordinatorAnswer& answer) override;
@@ -45,6 +48,7 @@ class LocalStore final : public Coordinator {
   void erase(const std::string& key);
   void read(const CoordinatorRequest& request, CoordinatorAnswer& answer) const;
   [[nodiscard]] bool is_kept(const std::string& key) const { return key.starts_with(kept_prefix_); }
+  [[nodiscard]] bool concerns_kept(const CoordinatorRequest& request) const;
   [[nodiscard]] bool file_is_outdated(const ClockNow& now, const Uptime& uptime) const;
 
   const StoreKeys keys_;
@@ -52,6 +56,10 @@ class LocalStore final : public Coordinator {
   Pairs pairs_;
   std::int64_t revision_ = 1;
   std::uint64_t kept_bytes_ = 0;
+  std::vector<std::string> unloaded_;
+  Duration file_to_steady_{};
+  std::uint32_t epochs_added_ = 0;
+  std::vector<CoordinatorRequest> postponed_;
   std::vector<std::string> changes_;  // for the next batch: records and deletions
   std::deque<CoordinatorAnswer> answers_;
   std::vector<CoordinatorAnswer> unwritten_;               // they wait for the next write

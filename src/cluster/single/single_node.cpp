@@ -199,6 +199,7 @@ std::optional<KeptWrite> SingleNode::turn() {
       reading.state == ClockState::kLost ? std::nullopt : std::optional(ClockNow(reading));
   if (!is_filled_) fill_store(*now, up_before);
   if (now) keep_horizon_ahead(*now);
+  if (has_joined()) store_.load_more();  // the lcores answer reclaims meanwhile
   for (bool has_news = true; has_news;) {
     static_cast<void>(take_answers());
     while (node_.step()) {
@@ -220,7 +221,7 @@ void SingleNode::written(bool is_on_disk) {
 }
 
 Duration SingleNode::wait() const {
-  if (is_filled_ && node_.wait_ns() == 0) return {};
+  if ((is_filled_ && node_.wait_ns() == 0) || (has_joined() && store_.is_loading())) return {};
   const bool is_calm = has_joined() && node_.kept_writer().unwritten().empty();
   return is_calm ? in_ms(100) : in_ms(10);
 }

@@ -40,6 +40,7 @@ class LocalStoreTest : public testing::Test {
     CoordinatorRequest request;
     request.then = {StoreKeys{"/"}.kept()};
     next.begin(request);
+    next.load_more();
     CoordinatorAnswer answer;
     EXPECT_TRUE(next.next(answer));
     std::vector<Nanoseconds> ends;
@@ -53,6 +54,25 @@ class LocalStoreTest : public testing::Test {
   std::string file_;
   CoordinatorAnswer answer_;
 };
+
+TEST_F(LocalStoreTest, NothingReadsOrReplacesAFileThatIsLoadedInPart) {
+  KeptContent file;
+  for (std::uint64_t token = 1; token <= 5000; ++token)
+    file.records.push_back(kept(token, 500).value);
+  ClockReading reading;
+  reading.state = ClockState::kSync;
+  reading.tai = {kSecond, kSecond};
+  const ClockNow now(reading);
+  store_.load(std::move(file), now, {});
+  CoordinatorRequest request;
+  request.then = {StoreKeys{"/"}.kept()};
+  store_.begin(request);
+  store_.load_more();
+  EXPECT_FALSE(store_.next(answer_) || store_.next_write(now, {1, 100 * kSecond}));
+  store_.load_more();
+  ASSERT_TRUE(store_.next(answer_));
+  EXPECT_EQ(answer_.read.size(), 5000U);
+}
 
 TEST_F(LocalStoreTest, OnlyAKeptLockWaitsForTheDisk) {
   put(kept(1, 500));

@@ -37,8 +37,9 @@ class SingleNodeTest : public EngineFixture, public cluster::SingleHost {
             }};
   }
   // The first start, or one after a crash.
-  void start() {
-    cluster::SingleStart found{.record = {}, .leases = {disk_}, .kept = {}, .rosters = {}};
+  void start(cluster::KeptContent kept = {}) {
+    cluster::SingleStart found{
+        .record = {}, .leases = {disk_}, .kept = std::move(kept), .rosters = {}};
     found.widest_bound = widest_bound_;
     if (auto roster = RosterCopy::read(std::exchange(memory_, {})))
       found.rosters.push_back(*roster);
@@ -204,6 +205,21 @@ TEST_F(SingleNodeTest, ABusySessionStopsItsNamespaceAlone) {
   start();
   EXPECT_EQ(try_as_another("free"), Status::kNotReady);
   EXPECT_EQ(try_as_another("free", 5), Status::kOk);
+}
+
+TEST_F(SingleNodeTest, AReclaimIsAnsweredBeforeTheKeptLocksAreRead) {
+  Client client = open();
+  const Reply held = acquire(client, "held");
+  StoredHold kept;
+  kept.key.assign("kept");
+  kept.permits = kept.permits_max = 1;
+  kept.token = held.token + 1;
+  kept.until_ns = now_ns_ + 100 * kSecond;
+  start({0, {}, {cluster::encode(kept)}});
+  ASSERT_TRUE(node_->ownership().awaits_kept());
+  Client returned = open();
+  EXPECT_EQ(reclaim(returned, "held", held.token, held.ticket).status, Status::kOk);
+  EXPECT_NE(try_as_another("kept"), Status::kOk);
 }
 
 TEST_F(SingleNodeTest, ASecondCrashForgetsNoHolderThatHasNotReturned) {
