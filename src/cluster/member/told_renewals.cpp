@@ -47,8 +47,8 @@ bool ToldRenewals::has_unrecorded_renewal(const Peers& peers) const {
   return std::ranges::any_of(told_, [&](const auto& each) {
     const auto& [id, told] = each;
     const auto peer = peers.find(id);
-    return told.revision != 0 && told.renewed_at_ns > joined_at_ns_ && peer != peers.end() &&
-           peer->second.lapsed && !is_on_record(id, peer->second);
+    return told.renewed_at_ns > joined_at_ns_ && peer != peers.end() && peer->second.lapsed &&
+           peer->second.record.lease_end_tai_ns <= told.renewed_at_ns;
   });
 }
 
