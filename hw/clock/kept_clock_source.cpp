@@ -99,7 +99,7 @@ Result<ClockSample> KeptClockSource::ask_keeper(ClockSource& asked) {
   evidence_ = asked.evidence();
   // An NTP daemon of stratum 1 follows a device of this machine.
   const std::optional<ClockReference>& reference = evidence_.reference;
-  evidence_.may_copy_phc = reference && (reference->by_ptp || reference->steps_removed <= 1);
+  evidence_.may_copy_phc |= reference && (reference->by_ptp || reference->steps_removed <= 1);
   asked_ = asked.name();
   return sample;
 }
@@ -176,11 +176,9 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
     sample = SystemClockSource(trusting, host_).sample();
   }
   if (!sample.ok()) return sample;
-  // A stated error is never replaced by a smaller assumption.
-  if (told_error_.told() &&
-      (keeper_ == ClockKeeper::kUnknown || told_error_.written_ns() > options_.unstated_error_ns)) {
+  // A written error may widen the bound, but not narrow it: ntpd-rs writes only its root delay.
+  if (told_error_.told() && told_error_.written_ns() > options_.unstated_error_ns)
     return with_told_error(sample.value());
-  }
   sample->max_error_ns = error.value();
   sample->estimated_error_ns = error.value() / 3;
   evidence_ = {to_string(keeper_), "",

@@ -132,6 +132,7 @@ std::optional<ChronyUpstream> parse_chrony_upstream(Bytes reply, std::uint32_t s
   constexpr std::size_t kAddressBytes = 20;
   constexpr std::uint16_t kSelected = 0;
   constexpr std::uint16_t kCombined = 4;
+  constexpr std::uint16_t kReferenceClock = 2;  // a mode
   if (!answers(reply, kReportAt + kAddressBytes + 28, kCommandUpstream, kReplyUpstream, sequence)) {
     return std::nullopt;
   }
@@ -142,6 +143,7 @@ std::optional<ChronyUpstream> parse_chrony_upstream(Bytes reply, std::uint32_t s
   ChronyUpstream upstream;
   upstream.role = state < kRoles.size() ? kRoles[state] : "unusable";
   upstream.selected = state == kSelected || state == kCombined;
+  upstream.is_device = u16(reply, at + 6) == kReferenceClock;
   upstream.poll_log2_s = static_cast<std::int16_t>(u16(reply, at));
   upstream.since_sample_s = u32(reply, at + 12);
   upstream.measured_error_s =

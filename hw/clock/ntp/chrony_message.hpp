@@ -38,6 +38,7 @@ struct ChronyUpstream {
   const char* role = "";
   // Its last measurement: the offset from the corrected clock, plus the root distance.
   double measured_error_s = 0.0;
+  bool is_device = false;
 };
 
 // A request is padded to the length of its longest reply, to prevent amplification.

@@ -75,6 +75,11 @@ ClockEvidence ChronySource::evidence() const {
   evidence.reference = {tracking_.reference, false, tracking_.stratum,
                         tracking_.last_offset_s * 1e9, tracking_.root_delay_s * 1e9 / 2};
   evidence.upstreams = upstreams_;
+  // A device may have any stratum, and may be combined with servers.
+  evidence.may_copy_phc =
+      tracking_.reference_clock || std::ranges::any_of(measurements_, [](const auto& each) {
+        return each.selected && each.is_device;
+      });
   if (reference_assumed_) {
     evidence.assumed = "error of chronyd's reference clock, which states none";
     evidence.assumed_ns = reference_ns_;

@@ -215,6 +215,9 @@ ClockEvidence NtpdSource::evidence() const {
                         state_.root_delay_s * 1e9 / 2,
                         state_.updated_at};
   evidence.upstreams = {trend_.upstream()};
+  // A device may have any stratum. It has a name, or an address in this range.
+  evidence.may_copy_phc = state_.reference.starts_with("127.127.") ||
+                          state_.reference.find_first_of(".:") == std::string::npos;
   return evidence;
 }
 

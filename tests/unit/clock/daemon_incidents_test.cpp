@@ -224,6 +224,24 @@ TEST(DaemonIncidents, TheBoundContainsTheTrueTime) {
   }
 }
 
+// As ntpd-rs does: it tells the kernel its root delay, and nothing of the offset that it slews
+// away.
+TEST(DaemonIncidents, AnUnknownDaemonGivesNoNarrowBound) {
+  Random random(1);
+  ModelMachine machine(Arrangement::kKernelByChronyd, random);
+  machine.chronyd_model.reset();
+  machine.kernel.off_ns = 9e6;
+  machine.kernel.steering_ppb = -machine.kernel.drift_ppb - 200e3;
+  ModelNode node{machine.open_sources(true)};
+  for (int turn = 0; turn < 400; ++turn) {
+    if (turn % 40 == 0) machine.kernel.state_error(1.5e6, 1e5, true);
+    machine.run(kIntervalNs);
+    const ClockReading now = node.turn(machine);
+    ASSERT_TRUE(now.state == ClockState::kLost || now.tai.contains(machine.true_tai())) << turn;
+  }
+  EXPECT_EQ(node.model.state(), ClockState::kSync) << node.trouble;
+}
+
 TEST(DaemonIncidents, RoughSamplesEndNoDispute) {
   Incidents(280100849).run();
   Incidents(280101347).run();

@@ -232,7 +232,7 @@ class ChronydModel {
     int poll_log2_s = 4;
     bool always_steps = false;  // `makestep 1 -1`; otherwise only its first three updates step
     bool has_rtcsync = true;
-    bool follows_device = false;
+    bool follows_device = false;  // with `always_steps`, under `stratum 2`
   };
 
   ChronydModel(const Settings& settings, ModelClock& kernel, const TimeOrigin& server,
@@ -287,7 +287,8 @@ class ChronydModel {
         std::exchange(was_surprised_, is_surprise) || updates_ == 0 ? behind_s : behind_s / 2;
     tracking_ = {.reference_id = 1,
                  .reference_clock = settings_.follows_device,
-                 .stratum = static_cast<std::uint16_t>(settings_.follows_device ? 1 : 3),
+                 .stratum = static_cast<std::uint16_t>(
+                     settings_.follows_device && !settings_.always_steps ? 1 : 3),
                  .leap_status = 0,
                  .correction_s = tracking_.correction_s + taken_s,
                  .skew_ppm = 0.1,
