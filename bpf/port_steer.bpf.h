@@ -1,6 +1,7 @@
 // Which frames of an interface that driftlockd drives by AF_XDP are the node's: UDP to its address
 // and ports; and, if the kernel does not have that address too, all other UDP and ICMP to it and
-// what neighbours ask or say about it. The rest is the kernel's. Kernel side only.
+// what neighbours ask or say about it. The rest is the kernel's, and so is DHCP, which may be about
+// to give the kernel that address. Kernel side only.
 #ifndef DRIFTLOCK_BPF_PORT_STEER_H
 #define DRIFTLOCK_BPF_PORT_STEER_H
 
@@ -23,6 +24,8 @@ enum {
   NEIGHBOUR_SOLICITATION = 135,
   NEIGHBOUR_ADVERTISEMENT = 136,
   NEIGHBOUR_TARGET_AT = 8,
+  DHCP_CLIENT_PORT = 68,
+  DHCPV6_CLIENT_PORT = 546,
 };
 
 static __always_inline int is_own_ipv4(const void* address) {
@@ -39,18 +42,25 @@ static __always_inline int is_to_node_port(const uint8_t* udp, const uint8_t* en
   return udp + UDP_BYTES <= end && is_node_port(*(const uint16_t*)(udp + 2));
 }
 
+static __always_inline int is_to_port(const uint8_t* udp, const uint8_t* end, uint16_t port) {
+  return udp + UDP_BYTES <= end && *(const uint16_t*)(udp + 2) == bpf_htons(port);
+}
+
 static __always_inline int takes_ipv4(const struct ipv4_header* ip, const uint8_t* end) {
   if ((const uint8_t*)(ip + 1) > end || !is_own_ipv4(&ip->destination)) return 0;
-  if (!own.shares_ipv4) return ip->protocol == IP_PROTOCOL_UDP || ip->protocol == IP_PROTOCOL_ICMP;
-  return ip->protocol == IP_PROTOCOL_UDP && !(ip->fragment & bpf_htons(IPV4_FRAGMENT_MASK)) &&
-         is_to_node_port((const uint8_t*)ip + (ip->version_and_words & 0xF) * 4, end);
+  if (ip->protocol != IP_PROTOCOL_UDP) return !own.shares_ipv4 && ip->protocol == IP_PROTOCOL_ICMP;
+  if (ip->fragment & bpf_htons(IPV4_FRAGMENT_MASK)) return !own.shares_ipv4;
+  const uint8_t* udp = (const uint8_t*)ip + (ip->version_and_words & 0xF) * 4;
+  return own.shares_ipv4 ? is_to_node_port(udp, end) : !is_to_port(udp, end, DHCP_CLIENT_PORT);
 }
 
 static __always_inline int takes_ipv6(const struct ipv6_header* ip, const uint8_t* end) {
   const uint8_t* next = (const uint8_t*)(ip + 1);
   if (next > end) return 0;
   if (ip->protocol == IP_PROTOCOL_UDP) {
-    return is_own_ipv6(ip->destination) && (!own.shares_ipv6 || is_to_node_port(next, end));
+    if (!is_own_ipv6(ip->destination)) return 0;
+    return own.shares_ipv6 ? is_to_node_port(next, end)
+                           : !is_to_port(next, end, DHCPV6_CLIENT_PORT);
   }
   if (ip->protocol != IP_PROTOCOL_ICMPV6 || own.shares_ipv6) return 0;
   if (is_own_ipv6(ip->destination)) return 1;

@@ -156,6 +156,12 @@ Status DpdkDevice::configure(const DpdkPortOptions& options, std::uint16_t queue
       wants_stamps(options))
     wanted |= RTE_ETH_RX_OFFLOAD_TIMESTAMP;
   if (options.vlan != 0) wanted |= RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
+  // The driver would give the kernel's interface an MTU of 1500. Larger frames need several
+  // buffers.
+  if (std::uint16_t mtu = 0; options.shares_mtu && rte_eth_dev_get_mtu(port_id, &mtu) == 0) {
+    conf.rxmode.mtu = mtu;
+    if (mtu > RTE_ETHER_MTU) wanted |= RTE_ETH_RX_OFFLOAD_SCATTER;
+  }
   conf.rxmode.offloads = info.rx_offload_capa & wanted;
   conf.txmode.offloads = info.tx_offload_capa & RTE_ETH_TX_OFFLOAD_UDP_CKSUM;
   // One pool, no clones: the driver may give buffers back without looking at each.

@@ -34,7 +34,8 @@ struct DpdkPortOptions {
   IpHostOptions host{};
   std::uint8_t traffic_class = 0;  // of datagrams that have none of their own
   bool tags_stripped = false;      // the device silently strips the tag of `vlan`
-  bool isolated = false;  // the kernel drives the port too, and keeps all but our datagrams
+  bool isolated = false;    // the kernel drives the port too, and keeps all but our datagrams
+  bool shares_mtu = false;  // with an interface of the kernel's
   // Of each queue beyond those of the lcores, in a pool of its own; 0: it shares theirs.
   std::uint32_t queue_buffers = 0;
   std::function<void()> queue_opened{};  // after each receive queue, in their order

@@ -153,6 +153,7 @@ Result<DpdkPortOptions> port_options(const Options::Port& options) {
   }
   // These NICs cannot tell ARP for one address from ARP for another, so the kernel must answer it.
   if (PortDevice(options).is_bifurcated()) {
+    port.shares_mtu = true;
     port.isolated = host.shares_ipv4 || host.shares_ipv6;
     if (!port.isolated)
       tell({"the node takes all traffic of " + options.device +

@@ -73,6 +73,31 @@ def case_kernel_keeps_its_traffic(network):
         assert daemon.stop() == 0, daemon.output
 
 
+def case_dhcp_reaches_the_kernel(network):
+    """A server sends its offer to the address that it offers, which the kernel does not have yet."""
+    veth = network.join()
+    network.start(*driven(veth.left))
+    client = network.python("""
+        import socket, sys
+        tap = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(3))
+        tap.bind((sys.argv[1], 3))
+        print("ready")
+        while True:
+            print(tap.recv(2000)[-9:])
+    """, veth.left, namespace=network.node)
+    client.wait_for("ready")
+    for server in SERVERS:
+        network.ping(server)
+    succeeds(network.python("""
+        import socket
+        server = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+        server.sendto(b"offer for 4", ("::ffff:10.99.5.1", 68))
+        server.sendto(b"offer for 6", ("fd00:99:5::1", 546))
+    """))
+    client.wait_for("for 4")
+    client.wait_for("for 6")
+
+
 def case_link_is_followed(network):
     veth = network.join()
     daemon = network.start(*driven(veth.left))
