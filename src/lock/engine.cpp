@@ -363,23 +363,30 @@ bool Engine::next_push(Push& push) {
   return false;
 }
 
-std::optional<Engine::QueuePlace> Engine::queue_place(std::uint32_t session, const Request& request,
-                                                      std::uint64_t key_hash, const Reply& reply,
-                                                      const ClockReading& now) const {
+std::optional<QueuePlace> Engine::queue_place(std::uint32_t session, const Request& request,
+                                              std::uint64_t key_hash, const Reply& reply,
+                                              const ClockReading& now) const {
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.find(key_hash, lock_named_by(request));
-  const std::uint32_t holder = lock == kNil ? kNil : locks.first_holder(lock);
-  if (holder == kNil) return std::nullopt;
-  QueuePlace place{
-      request.op == Op::kQuery ? wire::as<wire::QueryReply>(reply).waiters
-                               : wire::as<wire::WaitReply>(reply).waiters_ahead,
-      Nanoseconds{wrapped_us(now.tai.middle()) - locks.claim(holder).since_us} * kMicrosecond};
-  std::uint32_t waiter = request.op == Op::kQuery ? locks.first_waiter(lock) : kNil;
+  if (lock == kNil || locks.first_holder(lock) == kNil) return std::nullopt;
+  const auto behind = [&](std::uint32_t waiters, std::uint16_t permits) {
+    return place_behind(locks, lock, waiters, permits, now.tai.middle());
+  };
+  const LockRecord& state = locks.lock(lock);
+  if (request.op != Op::kQuery) {
+    const std::uint32_t claim = ledger_.sessions.slot(session, request.slot).waiter;
+    const bool is_plain = request.op == Op::kAcquire && claim != kNil;
+    return behind(wire::as<wire::WaitReply>(reply).waiters_ahead,
+                  is_plain ? locks.claim(claim).permits : usual_permits(state));
+  }
+  std::uint32_t waiter = locks.first_waiter(lock);
+  if (waiter == kNil && state.permits_used + usual_permits(state) <= state.permits_max)
+    return std::nullopt;
   for (std::uint32_t ahead = 0; waiter != kNil && ahead < Ledger::kHoldersCounted; ++ahead) {
-    if (locks.claim(waiter).session == session) return QueuePlace{ahead, place.held_ns};
+    if (locks.claim(waiter).session == session) return behind(ahead, locks.claim(waiter).permits);
     waiter = locks.next_waiter(waiter);
   }
-  return place;
+  return behind(wire::as<wire::QueryReply>(reply).waiters, usual_permits(state));
 }
 
 void Engine::set_duties(const Duties* duties) {

@@ -38,6 +38,7 @@
 #include "src/lock/ops/lock_operations.hpp"
 #include "src/lock/ops/path_reports.hpp"
 #include "src/lock/ops/questions.hpp"
+#include "src/lock/queue_place.hpp"
 #include "src/lock/rights.hpp"
 #include "src/lock/take_backs.hpp"
 
@@ -126,11 +127,7 @@ class Engine {
   [[nodiscard]] bool next_event(LockEvent& event) { return out_.events.next(event); }
   [[nodiscard]] const NamespaceTable& namespaces() const { return ledger_.namespaces; }
   // The place in the lock's queue of a request that was answered kQueued. For a query: that of the
-  // session's wait, or of a new one. Nothing if the lock is free.
-  struct QueuePlace {
-    std::uint32_t ahead = 0;
-    Nanoseconds held_ns = 0;  // by the first holder, so far
-  };
+  // session's wait, or of a new one. Nothing if that need not wait.
   [[nodiscard]] std::optional<QueuePlace> queue_place(std::uint32_t session,
                                                       const wire::Request& request,
                                                       std::uint64_t key_hash,

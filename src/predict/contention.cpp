@@ -296,11 +296,11 @@ void ContentionModel::learn_round_trip(Nanoseconds round_trip_ns) {
 
 // Those ahead take a mean hold each. The one who holds it now takes the rest of its own, which
 // depends on how holds are spread: it is measured, by how much of the mean has passed.
-Nanoseconds ContentionModel::forecast_wait(std::uint64_t lock, std::uint32_t ahead,
-                                           Nanoseconds elapsed_ns) const {
+Nanoseconds ContentionModel::forecast_wait(std::uint64_t lock, double ahead, Nanoseconds elapsed_ns,
+                                           double turn_length) const {
   const Entry* entry = find(lock);
   if (entry == nullptr || entry->hold_ns == 0.0F) return 0;
-  const double hold = entry->hold_ns;
+  const double hold = entry->hold_ns * turn_length;
   const float rest = rests_[elapsed_class(hold, elapsed_ns)];
   return static_cast<Nanoseconds>((static_cast<double>(rest) + ahead) * hold);
 }

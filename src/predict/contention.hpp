@@ -80,9 +80,9 @@ class ContentionModel {
   [[nodiscard]] Nanoseconds round_trip_ns() const { return round_trip_ns_; }
 
   // How long a request will wait that finds `ahead` before it in the queue and the lock held for
-  // `elapsed_ns` so far. 0: not known.
-  [[nodiscard]] Nanoseconds forecast_wait(std::uint64_t lock, std::uint32_t ahead,
-                                          Nanoseconds elapsed_ns) const;
+  // `elapsed_ns` so far. Each turn takes `turn_length` mean holds. 0: not known.
+  [[nodiscard]] Nanoseconds forecast_wait(std::uint64_t lock, double ahead, Nanoseconds elapsed_ns,
+                                          double turn_length = 1) const;
   // Learns from the wait of a request that was first in the queue and found the lock held for
   // `elapsed_ns`.
   void waited(std::uint64_t lock, Nanoseconds elapsed_ns, Nanoseconds wait_ns);

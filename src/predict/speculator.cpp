@@ -73,7 +73,7 @@ void Speculator::granted(const LockEvent& event) {
   if (event.span_ns == 0) return;
   Forecast& forecast = place_of(event.key_hash, event.session);
   if (forecast.key_hash != event.key_hash || forecast.session != event.session) return;
-  if (forecast.ahead == 0) model_.waited(event.key_hash, forecast.elapsed_ns, event.span_ns);
+  if (forecast.is_next) model_.waited(event.key_hash, forecast.elapsed_ns, event.span_ns);
   if (forecast.forecast_ns > 0) {
     figures_.forecasts.add();
     figures_.forecast_sum_us.add(static_cast<std::uint64_t>(forecast.forecast_ns / kMicrosecond));
@@ -100,12 +100,12 @@ std::uint32_t Speculator::forecast_us(const Engine& engine, std::uint32_t sessio
                                       const wire::Reply& reply, const ClockReading& now) {
   const auto queued = engine.queue_place(session, request, key_hash, reply, now);
   if (!queued) return 0;
-  const auto [ahead, elapsed_ns] = *queued;
-  const Nanoseconds forecast_ns = model_.forecast_wait(key_hash, ahead, elapsed_ns);
+  const auto [ahead, turn_length, elapsed_ns] = *queued;
+  const Nanoseconds forecast_ns = model_.forecast_wait(key_hash, ahead, elapsed_ns, turn_length);
   Forecast& place = place_of(key_hash, session);
   const bool is_repeat = place.key_hash == key_hash && place.session == session;
   if (!is_repeat && request.op != wire::Op::kQuery) {
-    place = {key_hash, session, ahead, elapsed_ns, forecast_ns};
+    place = {key_hash, session, ahead == 0 && turn_length == 1, elapsed_ns, forecast_ns};
   }
   return static_cast<std::uint32_t>(
       std::clamp<Nanoseconds>(forecast_ns / kMicrosecond, 0, 0xFFFFFFFF));

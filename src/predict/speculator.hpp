@@ -53,7 +53,7 @@ class Speculator {
   struct Forecast {
     std::uint64_t key_hash = 0;
     std::uint32_t session = 0;
-    std::uint32_t ahead = 0;
+    bool is_next = false;  // and waits for one whole hold to end
     Nanoseconds elapsed_ns = 0;
     Nanoseconds forecast_ns = 0;
   };

@@ -39,7 +39,10 @@ class QueueSurvey final : public EngineTask {
       copy_name(engine, i, queue.name);
       queue.namespace_id = locks.namespace_of(lock);
       queue.waiters = locks.waiters(lock);
-      queue.expected_wait_ns = model_.forecast_wait(locks.hash_of(lock), queue.waiters, 0);
+      const QueuePlace place =
+          place_behind(locks, lock, queue.waiters, usual_permits(locks.lock(lock)), 0);
+      queue.expected_wait_ns =
+          model_.forecast_wait(locks.hash_of(lock), place.ahead, 0, place.turn_length);
     }
   }
 
