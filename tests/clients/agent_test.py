@@ -224,17 +224,15 @@ def case_a_stopped_agent_takes_few_descriptors(service):
 
 
 def case_default_paths(service):
-    """Clients find the agent through a read-only mount of its directory, and at the former path."""
+    """Clients find the agent through a read-only mount of its directory."""
     service.start(**LONG_TERM)
     point_at(service)
     private = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /run && exec "$@"', "sh"]
     agent = service.start_agent(before=["env", "-u", "DRIFTLOCK_AGENT", *private])
-    for view in ("mount --bind -o ro /run/driftlock-agent /run/driftlock-agent && mount -t tmpfs none /run/driftlock",
-                 "mount -t tmpfs none /run/driftlock-agent"):
-        inside = ["env", "-u", "DRIFTLOCK_AGENT", "nsenter", f"--mount=/proc/{agent.pid}/ns/mnt", "unshare", "--mount",
-                  "sh", "-c", f'{view} && exec "$@"', "sh"]
-        with service.client() as client:
-            kill_and_take(start_actors(service, before=inside), client)
+    inside = ["env", "-u", "DRIFTLOCK_AGENT", "nsenter", f"--mount=/proc/{agent.pid}/ns/mnt", "unshare", "--mount",
+              "sh", "-c", 'mount --bind -o ro /run/driftlock-agent /run/driftlock-agent && exec "$@"', "sh"]
+    with service.client() as client:
+        kill_and_take(start_actors(service, before=inside), client)
 
 
 def case_step_down(service):

@@ -47,9 +47,9 @@ def check(service, journal: Journal, client: str) -> None:
     worker = Worker(service, journal, client)
     for name in REQUIRED:
         logged = len(worker.log.read_text())
-        assert not gets_lock(journal, worker, f"{client}.{name}", getattr(protocol, name), 2000), (client, name)
+        assert not gets_lock(journal, worker, f"by-{client}.{name}", getattr(protocol, name), 2000), (client, name)
         assert "too old" in worker.log.read_text()[logged:], (client, name, worker.log.read_text())
-    assert gets_lock(journal, worker, f"{client}.optional", protocol.ADDS_SLOTS, 60_000), worker.log.read_text()
+    assert gets_lock(journal, worker, f"by-{client}.optional", protocol.ADDS_SLOTS, 60_000), worker.log.read_text()
 
 
 def case_each_feature(service) -> None:

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """`driftlock doctor` and `driftlock setup` on set-ups broken on purpose, in a namespace of their own.
 usage: doctor_test.py DRIFTLOCK"""
-import http.server
 import json
 import os
 import pathlib
@@ -9,9 +8,9 @@ import socket
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 
+from harness import etcd_member, until
 from netns import Namespace, VethPair, need_namespaces, run
 
 LEVELS = {"good": 0, "note": 0, "warning": 1, "error": 2}
@@ -226,39 +225,21 @@ def check_two_sockets(host):
     host.configure()
 
 
-class Health(http.server.BaseHTTPRequestHandler):
-    healthy = True
-
-    def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
-        body = json.dumps({"header": {"revision": "1"}} if self.healthy else {"message": "etcdserver: no leader"})
-        self.send_response(200 if self.healthy else 503)
-        self.end_headers()
-        self.wfile.write(body.encode())
-
-    def log_message(self, *_):
-        pass
-
-
 def check_etcd(program, folder):
-    """Outside the namespace, over loopback: an answer like etcd's, healthy or not, or none."""
-    def finds(address, level, part):
-        ended = subprocess.run([program, "--json", "doctor", "--only", "etcd", "--etcd", address,
-                                "--node-config", folder / "none.toml"],
-                               capture_output=True, text=True, check=False)
-        found = json.loads(ended.stdout)["findings"]
-        assert found[0]["level"] == level and part in found[0]["what"] + found[0]["why"], found
+    """An etcd that is healthy, one without a majority, and none."""
+    def finds(level, part):
+        ended = run([program, "--json", "doctor", "--only", "etcd", "--etcd", "127.0.0.1:2379",
+                     "--node-config", folder / "none.toml"], namespace, check=False)
+        found = json.loads(ended)["findings"]
+        return found[0]["level"] == level and part in found[0]["what"] + found[0]["why"]
 
-    with http.server.HTTPServer(("127.0.0.1", 0), Health) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        address = f"127.0.0.1:{server.server_port}"
-        finds(address, "good", "is healthy")
-        Health.healthy = False
-        finds(address, "error", "no leader")
-        server.shutdown()
-    with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))
-        finds(f"127.0.0.1:{closed.getsockname()[1]}", "error", "does not answer")
+    hosts = {1: "127.0.0.1", 2: "127.0.0.2"}
+    with Namespace("etcd") as namespace:
+        with etcd_member(folder, hosts, 1, namespace):
+            with etcd_member(folder, hosts, 2, namespace):
+                until("etcd is healthy", lambda: finds("good", "is healthy"))
+            assert finds("error", "does not answer the node")
+        assert finds("error", "connect")
 
 
 def main():

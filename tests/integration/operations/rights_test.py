@@ -127,7 +127,10 @@ def case_an_old_ticket_is_refused_after_a_rotation(service: Service) -> None:
     with mock.patch.dict(os.environ, DRIFTLOCK_LIBRARY="none"):
         client = service.client("127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780")
     locks = [client.lock(f"lock {number}", wait=60) for number in range(30)]
-    tickets = {hold: hold.ticket for hold in gc.get_objects() if isinstance(hold, driftlock.core.hold.Hold)}
+    gc.collect()  # the holds of earlier cases, and of grants that a move has replaced
+    tokens = {lock.token for lock in locks}
+    tickets = {hold: hold.ticket for hold in gc.get_objects()
+               if isinstance(hold, driftlock.core.hold.Hold) and hold.token in tokens}
     assert service.ask(1, "cluster", "rotate-key")["slots_with_old_tickets"] == 0
     for node in service.nodes.values():
         node.wait_for("old_tickets_refused")
