@@ -54,6 +54,8 @@ inline std::string explain_refusal(const wire::Reply& reply) {
       return "the quota of this client or namespace is used up";
     case kWrongOwner:
       return "no single node is known to serve it";
+    case kMoving:
+      return "it is on its way to another node, or its holder has not returned since a restart";
     case kBadVersion:
       return "this call needs a newer node";
     case kNotStored:

@@ -29,4 +29,11 @@ std::string key_of_name(std::string_view name) {
   return std::string(name.substr(0, beginning)) + '~' + to_hex(digest);
 }
 
+bool may_begin_with(std::string_view name_or_key, std::string_view prefix) {
+  if (name_or_key.starts_with(prefix)) return true;
+  const std::size_t beginning = name_or_key.size() - 1 - 2 * kDigestBytes;
+  return beginning >= kBeginningMax - 3 && beginning <= kBeginningMax &&
+         name_or_key[beginning] == '~' && prefix.starts_with(name_or_key.substr(0, beginning));
+}
+
 }  // namespace driftlock

@@ -148,7 +148,8 @@ foreach each : [['procedures', 'integration', '2', '0', '3'], ['procedures_long'
     env: {'SEEDS': each[2], 'INSTALLED': each[3], 'STEPS': each[4]}, suite: each[1], priority: 1, timeout: 3600)
 endforeach
 
-foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'take_back', 'tenants']
+foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'take_back', 'tenants',
+                'whole_answers']
   test(name, python, args: [files('operations' / name + '_test.py'), driftlockd, driftlock_exe],
     kwargs: long_test, timeout: 600)
 endforeach

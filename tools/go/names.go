@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/bits"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -26,6 +27,13 @@ func keyOf(name string) (string, error) {
 		cut--
 	}
 	return name[:cut] + "~" + hex.EncodeToString(digest(16, nil, []byte(name))), nil
+}
+
+// mayBeginWith is also true of a long name's key, if the part of the name that the key lacks decides.
+func mayBeginWith(nameOrKey, prefix string) bool {
+	cut := len(nameOrKey) - 33
+	return strings.HasPrefix(nameOrKey, prefix) ||
+		cut >= 28 && cut <= 31 && nameOrKey[cut] == '~' && strings.HasPrefix(prefix, nameOrKey[:cut])
 }
 
 // NameBeside returns name, "#" and the first number that puts it into the slot of the lock tag.

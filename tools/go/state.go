@@ -134,7 +134,7 @@ func (c *Client) List(ctx context.Context, prefix string) ([]LockInUse, error) {
 	}
 	locks := make([]LockInUse, 0, len(byName))
 	for name, lock := range byName {
-		if strings.HasPrefix(name, prefix) {
+		if mayBeginWith(name, prefix) {
 			locks = append(locks, lock)
 		}
 	}

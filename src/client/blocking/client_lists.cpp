@@ -4,6 +4,7 @@
 #include "src/client/blocking/answer_pages.hpp"
 #include "src/client/blocking/client.hpp"
 #include "src/client/refusal.hpp"
+#include "src/wire/long_name.hpp"
 
 namespace driftlock {
 
@@ -42,8 +43,10 @@ Status Client::ask_owners(client::Operation operation,
     const Nanoseconds left_ns = deadline - clock_->local_ns();
     operation.patience_ns = std::max(std::min(patience_ns, left_ns), kMillisecond);
     const Result<std::vector<Completion>> pages = ask_all(operation);
-    if (!pages.ok() && (patience_ns >= left_ns || patience_ns > kNever / 2)) return pages.error();
-    if (!pages.ok()) continue;
+    const bool may_pass =
+        !pages.ok() || (!pages->empty() && pages->back().reply.status == wire::Status::kMoving);
+    if (may_pass && patience_ns < left_ns && patience_ns <= kNever / 2) continue;
+    if (!pages.ok()) return pages.error();
     for (const Completion& page : pages.value()) {
       if (page.reply.status == wire::Status::kOk) continue;
       const bool is_older = page.reply.status == wire::Status::kBadRequest;
@@ -75,7 +78,8 @@ Result<std::vector<LockInUse>> Client::list(std::string_view prefix) {
   const Status asked =
       ask_owners(operation, [&](const Completion& page) { read_listed(page, locks); });
   if (!asked.ok()) return asked.error();
-  std::erase_if(locks, [prefix](const LockInUse& lock) { return !lock.name.starts_with(prefix); });
+  std::erase_if(locks,
+                [prefix](const LockInUse& lock) { return !may_begin_with(lock.name, prefix); });
   std::ranges::sort(locks, {}, &LockInUse::name);
   // A lock that moved meanwhile may have come from two owners.
   const auto is_same = [](const LockInUse& a, const LockInUse& b) { return a.name == b.name; };

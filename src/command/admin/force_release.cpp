@@ -157,7 +157,7 @@ int release_holds(const ForceReleaseSettings& settings, json result, const Repor
   if (released.size() != result["holds"].size()) lines += "; the others had ended or were moving";
   result.update({{"released", released.size()}, {"holds", released}});
   report.result(result, with_unknown(result, lines, ""));
-  return kExitOk;
+  return result.contains("incomplete") ? kExitRefused : kExitOk;
 }
 
 int release_many(ForceReleaseSettings settings, const Report& report) {

@@ -9,6 +9,7 @@
 #include "hw/client/election.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "src/base/printable.hpp"
+#include "src/client/refusal.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
@@ -274,15 +275,13 @@ int watch_command(const WatchSettings& settings, const Report& report) {
     return write_error == 0;
   };
   if (settings.once) {
-    Result<LockClaims> claims = connection.client->who(settings.key);
-    if (!claims.ok()) return fail_question(report, claims.error());
-    // Only a watch learns that a holder may still reclaim the lock.
-    if (claims->holders == 0) {
-      watch(*connection.client, settings.key, [&claims](const Result<LockClaims>& first) {
-        claims = first;
-        return false;
-      });
-    }
+    // who() would wait for a holder that may still reclaim the lock. A watch calls it unknown.
+    const auto first = connection.client->next_change(settings.key, 0, {});
+    if (!first.ok()) return fail_question(report, first.error());
+    const bool is_unknown = first->reply.status == wire::Status::kNotReady;
+    const Result<LockClaims> claims = is_unknown ? Error{client::explain_refusal(first->reply)}
+                                                 : connection.client->who(settings.key);
+    if (!claims.ok() && !is_unknown) return fail_question(report, claims.error());
     show(claims);
     return claims.ok() ? kExitOk : kExitUnreachable;
   }

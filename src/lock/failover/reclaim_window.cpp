@@ -58,18 +58,31 @@ void ReclaimWindow::take(const ReclaimsComplete& word) {
   drop_returned(holders_);
 }
 
-bool ReclaimWindow::keeps(LockPrint lock, std::uint16_t namespace_id,
-                          Nanoseconds earliest_ns) const {
+bool ReclaimWindow::keeps_namespace(std::uint16_t namespace_id, Nanoseconds earliest_ns) const {
   for (const std::uint32_t space : {kAllNamespaces, std::uint32_t{namespace_id}}) {
     const auto busy = busy_.find(space);
     if (busy != busy_.end() && last_end(busy->second) >= earliest_ns) return true;
   }
-  return is_held(place_of(lock), place_of(lock), earliest_ns);
+  return false;
+}
+
+bool ReclaimWindow::keeps_listed(std::uint16_t slot, Nanoseconds earliest_ns) const {
+  return is_held(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
+}
+
+bool ReclaimWindow::keeps(LockPrint lock, std::uint16_t namespace_id,
+                          Nanoseconds earliest_ns) const {
+  return keeps_namespace(namespace_id, earliest_ns) ||
+         is_held(place_of(lock), place_of(lock), earliest_ns);
+}
+
+bool ReclaimWindow::keeps_any(std::uint16_t slot, std::uint16_t namespace_id,
+                              Nanoseconds earliest_ns) const {
+  return keeps_namespace(namespace_id, earliest_ns) || keeps_listed(slot, earliest_ns);
 }
 
 bool ReclaimWindow::reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const {
-  return any_lock_until() >= earliest_ns ||
-         is_held(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
+  return any_lock_until() >= earliest_ns || keeps_listed(slot, earliest_ns);
 }
 
 Nanoseconds ReclaimWindow::any_lock_until() const {

@@ -42,6 +42,9 @@ class ReclaimWindow {
   // Whether a session that is awaited may hold the lock, or any in the slot.
   [[nodiscard]] bool keeps(LockPrint lock, std::uint16_t namespace_id,
                            Nanoseconds earliest_ns) const;
+  // A listed lock counts for every namespace, because its print does not show its own.
+  [[nodiscard]] bool keeps_any(std::uint16_t slot, std::uint16_t namespace_id,
+                               Nanoseconds earliest_ns) const;
   [[nodiscard]] bool reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const;
   // Until then, a whole namespace is awaited.
   [[nodiscard]] Nanoseconds any_lock_until() const;
@@ -59,6 +62,8 @@ class ReclaimWindow {
     std::uint32_t place = 0;  // the lock's print, with its slot in the highest bits
     std::uint32_t session = 0;
   };
+  [[nodiscard]] bool keeps_namespace(std::uint16_t namespace_id, Nanoseconds earliest_ns) const;
+  [[nodiscard]] bool keeps_listed(std::uint16_t slot, Nanoseconds earliest_ns) const;
   [[nodiscard]] bool is_held(std::uint32_t first, std::uint32_t last,
                              Nanoseconds earliest_ns) const;
   [[nodiscard]] Nanoseconds last_end(const std::vector<std::uint32_t>& sessions) const {

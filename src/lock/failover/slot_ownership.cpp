@@ -46,6 +46,18 @@ bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) cons
   return window != nullptr && !window->reserves_slot(slot, steady_earliest(now));
 }
 
+bool SlotOwnership::awaits_holders(const ClockReading& now, std::uint16_t namespace_id) const {
+  if (now.state == ClockState::kLost) return false;
+  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
+    const SlotDuty& duty = duty_of_slot(slot);
+    if (duty.state != DutyState::kServed || !has_unknown_holders(now, duty)) continue;
+    const ReclaimWindow* window = window_of(slot);
+    if (window == nullptr || window->keeps_any(slot, namespace_id, steady_earliest(now)))
+      return true;
+  }
+  return false;
+}
+
 bool SlotOwnership::serves_slot(const LockKey& name, const ClockReading& now,
                                 RequestSlot& slot) const {
   const SlotDuty& duty = duty_of(name);

@@ -25,7 +25,7 @@ bool list_lock(const Ledger& ledger, std::uint32_t lock, std::string_view prefix
   ledger.read_holders(lock, state);
   const KeptHold* const hold = ledger.kept.find(state.newest.token);
   if (hold != nullptr && !hold->stored.full_name.empty()) name = hold->stored.full_name.view();
-  if (!name.starts_with(prefix) || state.holders + state.waiters == 0) return true;
+  if (!may_begin_with(name, prefix) || state.holders + state.waiters == 0) return true;
   const wire::ListedLock listed{.name_bytes = static_cast<std::uint16_t>(name.size()),
                                 .mode = state.mode,
                                 .is_kept = hold != nullptr && hold->is_kept(),
@@ -41,11 +41,11 @@ bool list_lock(const Ledger& ledger, std::uint32_t lock, std::string_view prefix
 
 }  // namespace
 
-void write_lock_list(const Ledger& ledger, const SlotOwnership& ownership,
+void write_lock_list(const Ledger& ledger, const SlotOwnership& ownership, const ClockReading& now,
                      const wire::ListRequest& request, std::span<wire::More> more,
                      wire::ListReply& reply) {
   if (const Duties* const duties = ownership.duties()) reply.map_version = duties->version;
-  if (ownership.awaits_kept()) {
+  if (ownership.awaits_kept() || ownership.awaits_holders(now, request.namespace_id)) {
     reply.status = wire::Status::kMoving;
     return;
   }

@@ -11,7 +11,7 @@ namespace driftlock {
 // Writes the page that begins at `request.page`. A lock that is in use throughout is listed exactly
 // once. Work is bounded, so a page may be empty. `more` is empty, and has room for the longest
 // name.
-void write_lock_list(const Ledger& ledger, const SlotOwnership& ownership,
+void write_lock_list(const Ledger& ledger, const SlotOwnership& ownership, const ClockReading& now,
                      const wire::ListRequest& request, std::span<wire::More> more,
                      wire::ListReply& reply);
 

@@ -56,11 +56,6 @@ void Questions::tell_more(std::uint32_t session, const wire::Request& request,
     if (lock != kNil) write_claimants(ledger_, lock, context.now.tai.middle(), more);
     if ((request.flags & wire::kNextChange) == 0) return;
     const LockKey name = lock_named_by(request);
-    if (wire::as<wire::QueryReply>(reply).holders == 0 &&
-        authority_.ownership.may_grant(context.now, name) == Status::kNotReady) {
-      reply.status = Status::kNotReady;  // its holder may not have reclaimed it yet
-      return;
-    }
     write_next_change(ledger_, session, wire::as<wire::QueryRequest>(request),
                       authority_.ownership.duty_of(name).epoch, more,
                       wire::as<wire::QueryReply>(reply));
@@ -101,8 +96,9 @@ void Questions::write_page(std::uint32_t session, const wire::Request& request,
     case Op::kList:
       if (more.size() < wire::kOpsSentMax - 1 || request.key_length > wire::kKeyBytesMax) break;
       if (!admit(session, request, now, reply)) return;
-      return write_lock_list(ledger_, authority_.ownership, wire::as<wire::ListRequest>(request),
-                             more, wire::as<wire::ListReply>(reply));
+      return write_lock_list(ledger_, authority_.ownership, now,
+                             wire::as<wire::ListRequest>(request), more,
+                             wire::as<wire::ListReply>(reply));
     default:
       break;
   }
@@ -128,8 +124,14 @@ bool Questions::admit(std::uint32_t session, const wire::Request& request, const
 
 void Questions::query(std::uint32_t session, const wire::Request& request, std::uint64_t key_hash,
                       const ClockReading& now, wire::Reply& reply) const {
-  if (admit(session, request, now, reply))
-    locking_.query(request, key_hash, wire::as<wire::QueryReply>(reply));
+  if (!admit(session, request, now, reply)) return;
+  auto& state = wire::as<wire::QueryReply>(reply);
+  locking_.query(request, key_hash, state);
+  if (reply.status != Status::kOk || state.holders != 0 ||
+      authority_.ownership.may_grant(now, lock_named_by(request)) != Status::kNotReady)
+    return;
+  // Its holder may not have reclaimed it yet. A watch reports that, and other callers ask again.
+  reply.status = (request.flags & wire::kNextChange) != 0 ? Status::kNotReady : Status::kMoving;
 }
 
 }  // namespace driftlock

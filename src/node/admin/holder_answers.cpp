@@ -174,6 +174,15 @@ void note_unknown_slots(const HoldsView& view, const json& question, const NodeA
   }
 }
 
+void note_undecided(const NodeAnswers& answers, json& joined) {
+  std::size_t count = 0;
+  for (const NodeAnswer& each : answers) count += each.answer.value("undecided", std::size_t{0});
+  if (count == 0) return;
+  note_incomplete(joined, std::to_string(count) +
+                              " more locks may have the prefix, but only the first 28 to 31 bytes "
+                              "of their names are known; give a shorter prefix, or --client");
+}
+
 // Takes from the nodes in turn, so that a limit leaves out none of them. A former owner may still
 // list a lock.
 json::array_t joined_locks(NodeAnswers& answers, const SlotSources& sources) {
@@ -243,9 +252,13 @@ json holders_part(const HoldsView& view, const json& question) {
     if (entry.waiters != 0) add_forecast(contended, locks.back());
     if (waiting) locks.back()["queue"] = queue_answer(view, look, entry);
   }
-  return {{"next_skip", filter.skip + locks.size()}, {"locks", std::move(locks)},
-          {"truncated", look.truncated()},           {"deadlocks", deadlocks_answer(look)},
-          {"known_slots", known.to_string()},        {"serving", view.cluster.report().serving}};
+  return {{"next_skip", filter.skip + locks.size()},
+          {"locks", std::move(locks)},
+          {"truncated", look.truncated()},
+          {"deadlocks", deadlocks_answer(look)},
+          {"known_slots", known.to_string()},
+          {"serving", view.cluster.report().serving},
+          {"undecided", look.undecided()}};
 }
 
 json holders_answer(const HoldsView& view, const json& question) {
@@ -272,6 +285,7 @@ json holders_answer(const HoldsView& view, const json& question) {
     for (const json& cycle : each.answer["deadlocks"]) deadlocks.push_back(cycle);
   }
   note_unknown_slots(view, question, answers, sources, joined);
+  note_undecided(answers, joined);
   if (question.value("waiting", false))
     add_deadlocks_of_cluster(view, heard, joined["deadlocks"] = deadlocks);
   return joined;

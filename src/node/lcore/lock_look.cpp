@@ -48,8 +48,9 @@ bool LockLook::run(Engine& engine, const ClockReading& now) {
   taken_at_ = now;
   cursor_ = engine.visit_locks(cursor_, kRecordsPerTurn, [&](std::uint32_t lock) {
     if (waiting_ && !engine.locks().has_waiters(lock)) return;
-    if (!is_meant(engine, lock) || skipped_++ < filter_.skip) return;
-    copy(engine, lock, now);
+    const Match match = match_of(engine, lock);
+    if (match == Match::kPerhaps) ++undecided_;
+    if (match == Match::kYes && skipped_++ >= filter_.skip) copy(engine, lock, now);
   });
   if (!truncated_ && cursor_ < engine.locks().locks_max()) return false;
   cursor_ = 0;
@@ -57,16 +58,19 @@ bool LockLook::run(Engine& engine, const ClockReading& now) {
   return true;
 }
 
-bool LockLook::is_meant(const Engine& engine, std::uint32_t lock_index) const {
+LockLook::Match LockLook::match_of(const Engine& engine, std::uint32_t lock_index) const {
   const LockTable& locks = engine.locks();
-  if (filter_.namespace_id && locks.namespace_of(lock_index) != *filter_.namespace_id) return false;
+  if (filter_.namespace_id && locks.namespace_of(lock_index) != *filter_.namespace_id)
+    return Match::kNo;
   std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
   const std::size_t length = locks.copy_key(lock_index, bytes);
   const std::string_view key(reinterpret_cast<const char*>(bytes.data()), length);
-  if (!filter_key_.empty() && key != filter_key_) return false;
+  if (!filter_key_.empty() && key != filter_key_) return Match::kNo;
   const std::string_view name = engine.descriptions().name_of(key);
-  return name.starts_with(filter_.prefix) &&
-         (filter_.search.matches_all() || has_match(engine, lock_index, name));
+  if (!may_begin_with(name, filter_.prefix) ||
+      !(filter_.search.matches_all() || has_match(engine, lock_index, name)))
+    return Match::kNo;
+  return name.starts_with(filter_.prefix) ? Match::kYes : Match::kPerhaps;
 }
 
 bool LockLook::has_match(const Engine& engine, std::uint32_t lock_index,

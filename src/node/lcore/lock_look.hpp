@@ -93,6 +93,8 @@ class LockLook final : public EngineTask {
   // The same, with clients named as every node of a cluster names them.
   [[nodiscard]] std::vector<WaitEdge> wait_edges_of_clients() const;
   [[nodiscard]] bool truncated() const { return truncated_; }
+  // The locks that are left out because only their unknown full names could fit the prefix.
+  [[nodiscard]] std::size_t undecided() const { return undecided_; }
   // Time of the last slice.
   [[nodiscard]] const ClockReading& taken_at() const { return taken_at_; }
 
@@ -100,7 +102,8 @@ class LockLook final : public EngineTask {
   static constexpr std::size_t kClaimsPerLock = 4;
   static constexpr std::uint32_t kRecordsPerTurn = 256;
 
-  [[nodiscard]] bool is_meant(const Engine& engine, std::uint32_t lock_index) const;
+  enum class Match : std::uint8_t { kNo, kYes, kPerhaps };
+  [[nodiscard]] Match match_of(const Engine& engine, std::uint32_t lock_index) const;
   [[nodiscard]] bool has_match(const Engine& engine, std::uint32_t lock_index,
                                std::string_view name) const;
   [[nodiscard]] Text keep(std::string_view text);
@@ -117,6 +120,7 @@ class LockLook final : public EngineTask {
   const LockFilter filter_;
   const std::string filter_key_;  // as the table has it
   std::size_t skipped_ = 0;
+  std::size_t undecided_ = 0;
   std::uint32_t lcores_ = 0;  // scanned so far
   std::uint32_t cursor_ = 0;
   bool truncated_ = false;

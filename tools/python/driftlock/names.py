@@ -11,6 +11,13 @@ _DIGEST_BYTES = 16
 _BEGINNING_MAX = KEY_BYTES_MAX - 1 - 2 * _DIGEST_BYTES
 
 
+def may_begin_with(name_or_key: bytes, prefix: bytes) -> bool:
+    """Also true of a long name's key, if the part of the name that the key lacks decides."""
+    beginning, mark = name_or_key[:-33], name_or_key[-33:-32]
+    return name_or_key.startswith(prefix) or (28 <= len(beginning) <= 31 and mark == b"~"
+                                              and prefix.startswith(beginning))
+
+
 def key_of_name(name: bytes) -> bytes:
     """The name itself if it fits a key; else its beginning, "~" and a digest of all of it."""
     if len(name) <= KEY_BYTES_MAX:

@@ -1,6 +1,5 @@
 """The backend in pure Python: turns calls into operations of the core, and outcomes into results and exceptions."""
 
-import contextlib
 import functools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -18,7 +17,7 @@ from .errors import DriftlockError, LockLost, NodeSilent, Refused, WrongArgument
 from .grants import Grant
 from .kept import TextQuestion
 from .locks import Lock, Locks, Residuals
-from .names import key_of_name
+from .names import key_of_name, may_begin_with
 from .seal import KeyShare
 from .slots import slot_of
 from .state import LockInUse, LockState, lock_state, parse_listed
@@ -149,15 +148,20 @@ class PureBackend:
         # A lock that moves meanwhile may come from two owners.
         by_name = {lock.name.encode(errors="surrogateescape"): lock
                    for page in self._pages(Op.LIST, claim) for lock in parse_listed(wire.bodies(page))}
-        return [by_name[name] for name in sorted(by_name) if name.startswith(prefix)]
+        return [by_name[name] for name in sorted(by_name) if may_begin_with(name, prefix)]
 
     def _pages(self, op: Op, *claims: Claim) -> list[bytes]:
         """The More records of each page, of each owner. If an owner is silent, its slots may get another. Then all are
         asked again."""
         left_ns, patience_ns = self._patience_ns, 1_000_000_000
         while patience_ns < left_ns:
-            with contextlib.suppress(NodeSilent):
+            try:
                 return list(self._ask_owners(op, claims, patience_ns))
+            except NodeSilent:
+                pass
+            except Refused as refused:
+                if refused.status != Status.MOVING:
+                    raise
             left_ns, patience_ns = left_ns - patience_ns, 2 * patience_ns
         return list(self._ask_owners(op, claims, left_ns))
 
