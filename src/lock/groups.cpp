@@ -192,6 +192,7 @@ void Groups::end(std::uint32_t index, Status status, bool push) {
     if (ledger_.locks.claim(claim).holds()) {
       ledger_.remove_holder(claim);
     } else {
+      waits_.note_failure(claim, status);
       waits_.remove(claim);
     }
   }

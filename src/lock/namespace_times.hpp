@@ -16,7 +16,7 @@ class NamespaceTimes {
  public:
   static constexpr std::size_t kOwnRowsMax = 64;
   struct Row {
-    SpanHistogram waited;  // time to the grant, of requests that had to wait
+    SpanHistogram waited;  // of requests that had to wait, whether they were granted or not
     SpanHistogram held;    // time from grant to release
   };
 

@@ -9,6 +9,7 @@ namespace {
 constexpr Nanoseconds kComebackNs = 60 * kSecond;
 constexpr std::uint32_t kPassedMax = 1024;  // the most waiters that a returning one may overtake
 constexpr Nanoseconds kCallAgainNs = 20 * kMillisecond;  // a push may be lost
+constexpr Nanoseconds kDueNs = 20 * kMillisecond;
 constexpr Nanoseconds kRecountNs = 100 * kMillisecond;
 
 }  // namespace
@@ -19,7 +20,7 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
   if (claim == kNil) return kNil;
   Claim& waiter = ledger_.locks.claim(claim);
   waiter.request_slot = wanted.request_slot;
-  waiter.since_us = wrapped_us(now.tai.middle());
+  waiter.since_us = wrapped_us(now.tai.middle()) - waited_before_us(wanted.since_ns, now);
   waiter.predicted_release_us = wanted.predicted_release_us;
   if (wanted.kind == WaitKind::kParked) {
     waiter.parked_as = ++parked_;
@@ -133,7 +134,27 @@ void Waits::note_deadlock(const LockKey& name, std::uint64_t running_client) {
   }
 }
 
+void Waits::note_failure(std::uint32_t claim, wire::Status status) {
+  using enum wire::Status;
+  const Claim& waiter = ledger_.locks.claim(claim);
+  const bool goes_on_elsewhere = status == kWrongOwner || status == kMoving;
+  if (goes_on_elsewhere || status == kBusy || waiter.wait_kind == WaitKind::kTry) return;
+  // A client may cancel at its own deadline, just before the node's.
+  const bool is_due = waiter.wait_kind != WaitKind::kParked &&
+                      deadlines_[timer_of(claim)] < authority_.leases.steady(turn_.latest) + kDueNs;
+  const HoldStep step = status == kTimeout || (status == kCancelled && is_due)
+                            ? HoldStep::kWaitTimedOut
+                        : status == kCancelled    ? HoldStep::kWaitCancelled
+                        : status == kSessionEnded ? HoldStep::kWaitAbandoned
+                                                  : HoldStep::kWaitRefused;
+  ledger_.note_step(claim, step);
+  const auto waited_us = static_cast<std::int32_t>(wrapped_us(turn_.middle()) - waiter.since_us);
+  out_.times.of(ledger_.locks.namespace_of(ledger_.locks.lock_of(claim)))
+      .waited.record(std::max(waited_us, 0) * kMicrosecond);
+}
+
 void Waits::end(std::uint32_t claim, wire::Status status, bool push) {
+  note_failure(claim, status);
   const Claim waiter = ledger_.locks.claim(claim);
   DRIFTLOCK_ASSERT(waiter.wait_kind != WaitKind::kGroup);
   if (waiter.wait_kind == WaitKind::kParked) {

@@ -17,6 +17,14 @@
 
 namespace driftlock {
 
+// How long a wait has lasted in earlier sessions, by what its client says. 0 if that is
+// implausible.
+[[nodiscard]] inline std::uint32_t waited_before_us(Nanoseconds since_ns, const ClockReading& now) {
+  const Nanoseconds waited_ns =
+      saturating_add(now.tai.middle(), -std::max<Nanoseconds>(since_ns, 0));
+  return waited_ns > 0 && waited_ns < 1800 * kSecond ? wrapped_us(waited_ns) : 0;
+}
+
 class Waits {
  public:
   Waits(Ledger& ledger, Outputs& out, Authority& authority, EarlyGrants& early,
@@ -48,6 +56,8 @@ class Waits {
   // Ends a wait outside a group with `status`, which is pushed unless the waiter cancelled it. Does
   // not serve the waiters behind it.
   void end(std::uint32_t claim, wire::Status status, bool push);
+  // Tells the history and the histogram of a wait that is about to end with `status`.
+  void note_failure(std::uint32_t claim, wire::Status status);
   // Marks one running client's waits for the lock. `running_client`: its id plus its incarnation.
   void note_deadlock(const LockKey& name, std::uint64_t running_client);
 
@@ -72,6 +82,7 @@ class Waits {
   template <typename Passed>
   void turn(const ClockReading& now, std::uint32_t budget, Passed&& passed) {
     if (began_ns_ == kNever && now.state != ClockState::kLost) began_ns_ = now.tai.latest;
+    if (now.state != ClockState::kLost) turn_ = now.tai;
     const Nanoseconds earliest_ns = authority_.leases.steady(now.tai.earliest);
     timers_.advance(earliest_ns, budget, [&](std::uint32_t timer) {
       const std::uint32_t claim = timer + ledger_.locks.locks_max();
@@ -117,6 +128,7 @@ class Waits {
   std::pmr::vector<std::uint32_t> recounted_ms_;  // the length of a wait; 0: its deadline is final
   std::pmr::vector<Evictions> evictions_;         // by session
   std::uint32_t parked_ = 0;                      // a running number
+  Interval turn_{0, 0};                           // the time of the last turn with a clock
   Nanoseconds began_ns_ = kNever;                 // start of this incarnation
 };
 

@@ -18,8 +18,13 @@ struct ContendedLock {
   Nanoseconds expected_wait_ns = 0;  // of a new request; 0: unknown
   float recent = 0.0F;               // mean waiters of about the last 5 samples
   float usual = 0.0F;                // of about the last 60
+  std::uint32_t peak = 0;            // of the waiters, since they were last as usual
+  std::uint32_t samples_since_peak = 0;
 
-  [[nodiscard]] bool is_rising() const { return waiters > 0 && recent > 1.5F * usual + 1.0F; }
+  [[nodiscard]] bool is_unusual() const { return recent > 1.5F * usual + 1.0F; }
+  [[nodiscard]] bool is_rising() const {
+    return waiters > 0 && is_unusual() && samples_since_peak < 10;
+  }
 };
 
 class QueueTrends {
@@ -38,6 +43,9 @@ class QueueTrends {
       known->expected_wait_ns = queue.expected_wait_ns;
     }
     for (ContendedLock& each : locks_) {
+      const bool has_peak = each.waiters > each.peak || !each.is_unusual();
+      each.peak = has_peak ? each.waiters : each.peak;
+      each.samples_since_peak = has_peak ? 0 : each.samples_since_peak + 1;
       each.recent += (static_cast<float>(each.waiters) - each.recent) / 5.0F;
       each.usual += (static_cast<float>(each.waiters) - each.usual) / 60.0F;
     }

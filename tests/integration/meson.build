@@ -149,7 +149,7 @@ foreach each : [['procedures', 'integration', '2', '0', '3'], ['procedures_long'
 endforeach
 
 foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'take_back', 'tenants',
-                'whole_answers']
+                'lock_page', 'whole_answers']
   test(name, python, args: [files('operations' / name + '_test.py'), driftlockd, driftlock_exe],
     kwargs: long_test, timeout: 600)
 endforeach

@@ -14,7 +14,7 @@ unit_modules = {
        'engine_held', 'engine_kept', 'engine_modes', 'engine_orders', 'engine_parts', 'engine_reports',
        'engine_sizes', 'engine_restart', 'engine_resume', 'engine_roles', 'engine_roster', 'engine_sticky', 'engine_take_back',
        'engine', 'lease_horizon', 'lock_table', 'namespace_times', 'open_gate', 'tokens',
-       'queue_place', 'timer_wheel'],
+       'failed_waits', 'queue_place', 'timer_wheel'],
       [datapath_dep]],
     'client': [
       ['client_advance', 'client_audit', 'client_backlog', 'client_parking',

@@ -29,8 +29,8 @@ bool gives_order(const json& question) {
 // A team's host has a server and a key, but no admin socket.
 Settings with_way_for(const json& question, Settings settings) {
   const std::string command = question.value("command", "");
-  if ((command == "history" || command == "namespaces") && !gives_order(question) &&
-      lacks_admin(settings) && settings.server_origin != Origin::kDefault)
+  if ((command == "history" || command == "holders" || command == "namespaces") &&
+      !gives_order(question) && lacks_admin(settings) && settings.server_origin != Origin::kDefault)
     settings.admin = std::string(kRemoteAdmin) + settings.server;
   return settings;
 }

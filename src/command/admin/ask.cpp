@@ -150,7 +150,7 @@ json ask_waits(const StatusSettings& settings, const json& status) {
   for (const json& node : member(status, "nodes")) waiters += number(node, "waiters");
   if (std::max(waiters, number(status, "waiters")) < 2) return json::object();
   json question = question_for("holders", settings);
-  question["waiting"] = true;
+  question["waiting"] = question["hottest"] = true;
   const AdminAnswer answer = ask_admin(settings, question);
   return answer.ok() ? answer.value() : json::object();
 }

@@ -117,6 +117,16 @@ class HistoryText {
                ", ");
   }
 
+  [[nodiscard]] std::string of_failed_wait(const json& wait) const {
+    std::string reason = shown(wait, "reason");
+    std::ranges::replace(reason, '_', ' ');
+    return joined({date(middle_of(member(wait, "began"))), lock_label(wait), name_claimant(wait)},
+                  "  ") +
+           formatted("\n  waited {} in vain ({}), {}",
+                     format_duration(number(wait, "waited_us") * kMicrosecond), reason,
+                     text(wait, "mode"));
+  }
+
   [[nodiscard]] std::string of_gap(const json& gap) const {
     return "gap " +
            (gap.contains("earliest_ns") ? "from " + date(number(gap, "earliest_ns")) + " " : "") +
@@ -177,9 +187,14 @@ std::string describe_history(const json& found) {
   }
   for (const json& hold : holds)
     in_order.emplace(middle_of(member(hold, "began")), words.of_hold(hold));
-  std::vector<std::string> lines{member(found, "truncated") == true
-                                     ? "... there are earlier holds: --limit and --at show them"
-                                     : ""};
+  for (const json& wait : member(found, "failed_waits"))
+    in_order.emplace(middle_of(member(wait, "began")), words.of_failed_wait(wait));
+  std::vector<std::string> lines{
+      member(found, "truncated") == true ? "... there are earlier holds: --limit and --at show them"
+                                         : "",
+      member(found, "waits_truncated") == true
+          ? "... there are earlier waits that failed: --limit and --at show them"
+          : ""};
   for (const auto& [at_ns, line] : in_order) lines.push_back(line);
   if (found.contains("incomplete"))
     lines.push_back(shown(found, "incomplete") +

@@ -135,6 +135,7 @@ int own_locks(const HoldersSettings& settings, const Report& report) {
 json holders_question(const HoldersFilter& settings) {
   json question = question_for("holders", settings);
   if (settings.waiting) question["waiting"] = true;
+  if (!settings.key.empty()) question["queues"] = true;
   if (!settings.prefix.empty()) question["prefix"] = settings.prefix;
   if (settings.skip != 0) question["skip"] = settings.skip;
   return question;
@@ -194,7 +195,7 @@ std::string describe_change(const std::string& key, const Result<LockClaims>& cl
 }  // namespace
 
 // A node answers one question at a time, and its peers must answer within seconds. So a long list
-// is asked for in pages. A lock that comes or goes meanwhile can shift another one out of them.
+// is asked for in pages. They have each lock that stays at its node meanwhile.
 AdminAnswer ask_holders(const HoldersFilter& settings) {
   constexpr std::uint32_t kPageLocks = 1000;
   json question = holders_question(settings);
@@ -207,7 +208,7 @@ AdminAnswer ask_holders(const HoldersFilter& settings) {
   for (bool goes_on = true; goes_on;) {
     AdminAnswer answer = ask_admin(settings, question);
     if (!answer.ok()) return answer;
-    json page = answer.value();
+    json page = answer.take();
     for (json& lock : page["locks"]) {
       const bool is_new = seen.insert(text(lock, "namespace") + ":" + text(lock, "key")).second;
       if (is_new && seen.size() > settings.skip && seen.size() <= wanted)

@@ -105,6 +105,9 @@ AdminAnswer ask_about_lock(const SearchSettings& settings, nlohmann::json questi
     if (!whole.is_null() && !member(whole, list).empty()) {
       for (const nlohmann::json& entry : member(part, list)) whole[list].push_back(entry);
       part.erase(list);
+      for (const nlohmann::json& wait : member(part, "failed_waits"))
+        whole["failed_waits"].push_back(wait);
+      part.erase("failed_waits");
       if (member(whole, "truncated") == true) part.erase("truncated");
     }
     whole.update(part);

@@ -79,7 +79,7 @@ Result<json> hottest(const TopSettings& settings) {
   json& locks = held["locks"] = json::array();
   for (const bool waiting : {true, false}) {
     json question = question_for("holders", settings);
-    question.update({{"limit", kLocksLookedAt}, {"waiting", waiting}});
+    question.update({{"limit", kLocksLookedAt}, {"waiting", waiting}, {"hottest", waiting}});
     const AdminAnswer answer = ask_admin(settings, question);
     if (!answer.ok()) return answer.error();
     if (answer.value().contains("incomplete")) held["incomplete"] = answer.value()["incomplete"];

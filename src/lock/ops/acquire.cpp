@@ -15,6 +15,10 @@ void note_size(const LockTable& locks, std::uint64_t key_hash, const LockKey& na
     slot.lock_size = locks.lock(locks.find(key_hash, name)).permits_max;
 }
 
+Nanoseconds waiting_since(const wire::AcquireRequest& repeated) {
+  return wire::as<wire::RepeatedWaitRequest>(repeated).waiting_since_ns;
+}
+
 // 0 for a RepeatedWaitRequest and a ParkedAcquireRequest, which have no prediction.
 std::uint32_t predicted_release_of(const wire::AcquireRequest& request) {
   const bool states_it = (request.flags & (wire::kWaitedBefore | wire::kFromPlace)) == 0;
@@ -193,7 +197,9 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
       slot.status = Status::kFull;
       return;
     }
-    ledger_.begin_use(claim);
+    const bool has_waited = (asked.request.flags & wire::kWaitedBefore) != 0;
+    ledger_.begin_use(claim, HoldStep::kGranted,
+                      has_waited ? waited_before_us(waiting_since(asked.request), now) : 0);
     slot.granted = claims_.holds.answer_for(claim, asked.key_hash);
     out_.events.add(LockEvent::Kind::kGranted, asked.key_hash, asked.session, now);
   } else if (asked.request.wait_ns == 0 && !free &&
@@ -226,19 +232,17 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
   const Nanoseconds wait_ns = !tries      ? std::max(duration_of(asked.request.wait_ns), least_ns)
                               : for_early ? kTryWaitNs
                                           : kCoverNs;
-  const std::uint32_t claim = claims_.waits.add(
-      lock, asked.session,
-      {.permits = asked.wanted,
-       .kind = parks       ? WaitKind::kParked
-               : for_early ? WaitKind::kTry
-                           : WaitKind::kPlain,
-       .request_slot = asked.request.slot,
-       .wait_ns = wait_ns,
-       .predicted_release_us = predicted_release_of(asked.request),
-       .since_ns =
-           waited ? Nanoseconds{wire::as<wire::RepeatedWaitRequest>(asked.request).waiting_since_ns}
-                  : kNever},
-      now);
+  const std::uint32_t claim =
+      claims_.waits.add(lock, asked.session,
+                        {.permits = asked.wanted,
+                         .kind = parks       ? WaitKind::kParked
+                                 : for_early ? WaitKind::kTry
+                                             : WaitKind::kPlain,
+                         .request_slot = asked.request.slot,
+                         .wait_ns = wait_ns,
+                         .predicted_release_us = predicted_release_of(asked.request),
+                         .since_ns = waited ? waiting_since(asked.request) : kNever},
+                        now);
   if (claim == kNil) {
     slot.status = Status::kFull;
     return;

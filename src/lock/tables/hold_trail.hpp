@@ -1,5 +1,5 @@
-// HoldTrail: the beginnings and ends of holds, for the node's history. One lcore writes it, and one
-// control thread reads it. No decision rests on it.
+// HoldTrail: the beginnings and ends of holds, and failed waits, for the node's history. One lcore
+// writes it, and one control thread reads it. No decision rests on it.
 //
 // The lcore never waits for the reader. It drops what does not fit, and counts that. The last
 // two fifths of the ring are for ends only, and the last fifth for the ends of holds that were long
@@ -39,6 +39,11 @@ enum class HoldStep : std::uint8_t {
   kNotResumed = 14,   // expired, and was suspended until now
   kFailed = 15,       // released because its work had failed
   kTakenBack = 16,    // released at an operator's request
+  // Ends of waits that were not granted.
+  kWaitTimedOut = 17,
+  kWaitCancelled = 18,
+  kWaitAbandoned = 19,  // its session has ended
+  kWaitRefused = 20,
   // No ends, and only in the trail.
   kAfterSuspension = 254,  // its reader counts a suspension, and records kResumed
   kAskedToStepDown = 255,  // its reader turns the next release into kSteppedDown
@@ -46,6 +51,10 @@ enum class HoldStep : std::uint8_t {
 
 [[nodiscard]] constexpr bool is_end(HoldStep step) {
   return step >= HoldStep::kUnknown && step < HoldStep::kAfterSuspension;
+}
+
+[[nodiscard]] constexpr bool is_failed_wait(HoldStep step) {
+  return step >= HoldStep::kWaitTimedOut && step <= HoldStep::kWaitRefused;
 }
 
 struct HoldEvent {
@@ -119,7 +128,8 @@ class HoldTrail {
 
   // A hold whose beginning is recorded needs its end, or it would seem to last.
   [[nodiscard]] std::uint64_t reserve_for(HoldStep step, const Claim& holder) const {
-    if (step != HoldStep::kReleased) return is_end(step) ? 2 * kReserve : 0;
+    if (step != HoldStep::kReleased)
+      return is_end(step) && !is_failed_wait(step) ? 2 * kReserve : 0;
     const std::uint32_t held_us = wrapped_us(now_.latest) - holder.since_us;
     if (held_us >= kLongHoldNs / kMicrosecond) return 2 * kReserve;
     return held_us >= wrapped_us(now_.latest) - newest_since_us_ ? kReserve : 0;

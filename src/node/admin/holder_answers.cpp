@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bitset>
 #include <set>
+#include "src/base/printable.hpp"
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/whole_cluster.hpp"
 #include "src/wire/client_description.hpp"
@@ -21,6 +22,7 @@ json owner_answer(const HoldsView& view, const HoldOwner& owner) {
 using SlotBits = std::bitset<kSlotCount>;
 
 constexpr std::size_t kLocksShownMax = 100'000;
+constexpr std::size_t kClaimsOfHottest = 4;  // of each kind, for each lock
 
 std::size_t locks_wanted(const json& question) {
   return static_cast<std::size_t>(
@@ -80,14 +82,17 @@ json holder_answer(const HoldsView& view, const LockLook& look, const LockLook::
   return answer;
 }
 
-json entry_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry) {
+json entry_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
+                  std::size_t claims_max) {
   const std::span holders =
-      std::span(look.holders()).subspan(entry.holder_first, entry.holder_count);
+      std::span(look.holders())
+          .subspan(entry.holder_first, std::min(entry.holder_count, claims_max));
   json answer{{"namespace", entry.namespace_id},
               {"key", look.name_of(entry)},
               {"lcore", entry.lcore},
               {"mode", holders.empty() ? "none" : entry.mode(holders.front())},
               {"holders", json::array()},
+              {"holder_count", entry.holders},
               {"waiters", entry.waiters}};
   for (const LockLook::Holder& holder : holders)
     answer["holders"].push_back(holder_answer(view, look, entry, holder));
@@ -96,10 +101,12 @@ json entry_answer(const HoldsView& view, const LockLook& look, const LockLook::E
   return answer;
 }
 
-json queue_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry) {
+json queue_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
+                  std::size_t claims_max) {
   json queue = json::array();
   for (const auto& waiter :
-       std::span(look.waiters()).subspan(entry.waiter_first, entry.waiter_count)) {
+       std::span(look.waiters())
+           .subspan(entry.waiter_first, std::min(entry.waiter_count, claims_max))) {
     queue.push_back(owner_answer(view, {waiter.client_id, waiter.session_id,
                                         look.text(waiter.description), waiter.address}));
     queue.back()["waited_ms"] = waiter.waited_us / 1000;
@@ -131,6 +138,39 @@ json deadlocks_answer(const LockLook& look) {
     deadlocks.push_back(std::move(edges));
   }
   return deadlocks;
+}
+
+// Room for every lock that has a waiter, with all its claims.
+std::size_t room_for_all_queues(const Lcores& lcores) {
+  const std::uint64_t claims =
+      sum_of(lcores, &EngineGauges::waiters) + sum_of(lcores, &EngineGauges::holders) / 4;
+  return std::min<std::size_t>(claims + claims / 8 + 64, kLocksShownMax);
+}
+
+LockFilter filter_of(const HoldsView& view, const json& question) {
+  LockFilter filter{.key = question.value("key", ""),
+                    .prefix = question.value("prefix", ""),
+                    .search = search_of(view, question),
+                    .visible = visible_to(question),
+                    .skip = question.value("skip", std::size_t{0})};
+  if (question.contains("namespace")) filter.namespace_id = question["namespace"];
+  if (question.contains("skips"))
+    filter.page = question["skips"].value(std::to_string(view.node_id()), std::uint64_t{0});
+  filter.with_queues = question.value("queues", false);
+  return filter;
+}
+
+bool is_visible(const AccessRules& visible, const json& entry) {
+  return visible.allow(entry.value("namespace", std::uint16_t{0}), Access::kWatch);
+}
+
+// Peers of release 0.2.0 answer for all namespaces.
+void hide_other_teams(const AccessRules& visible, json& joined) {
+  const auto is_seen = std::bind_front(is_visible, std::cref(visible));
+  std::erase_if(joined["locks"].get_ref<json::array_t&>(), std::not_fn(is_seen));
+  if (!joined.contains("deadlocks")) return;
+  std::erase_if(joined["deadlocks"].get_ref<json::array_t&>(),
+                [&](const json& cycle) { return !std::ranges::all_of(cycle, is_seen); });
 }
 
 // For each slot, the answer that has all its holders; null if there is none.
@@ -183,6 +223,16 @@ void note_undecided(const NodeAnswers& answers, json& joined) {
                               "of their names are known; give a shorter prefix, or --client");
 }
 
+// The next page goes on after such a lock.
+void note_cut_locks(json& page) {
+  for (const json& lock : page["locks"]) {
+    if (lock["holders"].size() < lock.value("holder_count", std::size_t{0})) {
+      note_incomplete(page, printable(lock.value("key", "")) +
+                                " has more holders than a page can list; ask for it by name");
+    }
+  }
+}
+
 // Takes from the nodes in turn, so that a limit leaves out none of them. A former owner may still
 // list a lock.
 json::array_t joined_locks(NodeAnswers& answers, const SlotSources& sources) {
@@ -211,6 +261,16 @@ json next_skips(json skips, const NodeAnswers& answers) {
 
 }  // namespace
 
+AccessRules visible_to(const json& question) {
+  if (!question.contains("namespaces")) return {};
+  std::vector<AccessRules::Range> ranges;
+  for (const json& range : question["namespaces"]) {
+    if (ranges.size() < AccessRules::kRangesMax)
+      ranges.push_back({range.at(0), range.at(1), Access::kWatch});
+  }
+  return AccessRules(std::move(ranges));
+}
+
 HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
                      const LockLook::Holder& holder) {
   HoldRecord hold;
@@ -231,30 +291,32 @@ HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
 }
 
 json holders_part(const HoldsView& view, const json& question) {
-  LockFilter filter{.key = question.value("key", ""),
-                    .prefix = question.value("prefix", ""),
-                    .search = search_of(view, question),
-                    .skip = question.value("skip", std::size_t{0})};
-  if (question.contains("namespace")) filter.namespace_id = question["namespace"];
-  if (question.contains("skips"))
-    filter.skip = question["skips"].value(std::to_string(view.node_id()), std::size_t{0});
-  const bool waiting = question.value("waiting", false);
-  LockLook look(locks_wanted(question), waiting, filter);
+  const LockFilter filter = filter_of(view, question);
+  const bool wants_hottest = question.value("hottest", false);
+  const bool waiting = wants_hottest || question.value("waiting", false);
+  const std::size_t limit = locks_wanted(question);
+  LockLook look(wants_hottest ? room_for_all_queues(view.lcores) : limit, waiting, filter);
   // A slot may come or go during the scan.
   SlotBits known = KnownSlots(view.lcores, filter).slots();
   for (const auto& lcore : view.lcores) lcore->shard->ask_in_slices(look);
   known &= KnownSlots(view.lcores, filter).slots();
   view.history.catch_up();
   const std::vector<ContendedLock> contended = view.predictor.report().contended;
+  std::vector<const LockLook::Entry*> entries;
+  for (const LockLook::Entry& entry : look.entries()) entries.push_back(&entry);
+  if (wants_hottest) std::ranges::stable_sort(entries, std::greater(), &LockLook::Entry::waiters);
+  entries.resize(std::min(entries.size(), limit));
+  const std::size_t claims_max = wants_hottest ? kClaimsOfHottest : SIZE_MAX;
   json locks = json::array();
-  for (const LockLook::Entry& entry : look.entries()) {
-    locks.push_back(entry_answer(view, look, entry));
-    if (entry.waiters != 0) add_forecast(contended, locks.back());
-    if (waiting) locks.back()["queue"] = queue_answer(view, look, entry);
+  for (const LockLook::Entry* entry : entries) {
+    locks.push_back(entry_answer(view, look, *entry, claims_max));
+    if (entry->waiters != 0) add_forecast(contended, locks.back());
+    if (waiting || filter.with_queues)
+      locks.back()["queue"] = queue_answer(view, look, *entry, claims_max);
   }
-  return {{"next_skip", filter.skip + locks.size()},
+  return {{"next_skip", look.next_page()},
           {"locks", std::move(locks)},
-          {"truncated", look.truncated()},
+          {"truncated", look.truncated() || look.entries().size() > limit},
           {"deadlocks", deadlocks_answer(look)},
           {"known_slots", known.to_string()},
           {"serving", view.cluster.report().serving},
@@ -272,6 +334,9 @@ json holders_answer(const HoldsView& view, const json& question) {
   NodeAnswers answers = gather(view, asked, holders_part(view, asked));
   const SlotSources sources = sources_of(answers);
   json::array_t locks = joined_locks(answers, sources);
+  if (question.value("hottest", false))
+    std::ranges::stable_sort(locks, std::greater(),
+                             [](const json& lock) { return lock.value("waiters", 0); });
   const bool is_page = question.contains("skips");  // then the limit is for each node
   const std::size_t end = is_page ? locks.size() : std::min(locks.size(), skip + limit);
   json joined{{"locks", json::array()}, {"truncated", locks.size() > end}};
@@ -286,8 +351,10 @@ json holders_answer(const HoldsView& view, const json& question) {
   }
   note_unknown_slots(view, question, answers, sources, joined);
   note_undecided(answers, joined);
+  if (is_page) note_cut_locks(joined);
   if (question.value("waiting", false))
     add_deadlocks_of_cluster(view, heard, joined["deadlocks"] = deadlocks);
+  hide_other_teams(visible_to(question), joined);
   return joined;
 }
 

@@ -32,4 +32,7 @@ void describe_owner(const ClientNames& names, const HoldOwner& owner, const Add&
   if (!who.empty()) add("who", who.for_people());
 }
 
+// The namespaces that a team's key may watch; all for an operator.
+[[nodiscard]] AccessRules visible_to(const nlohmann::json& question);
+
 }  // namespace driftlock

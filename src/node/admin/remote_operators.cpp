@@ -104,7 +104,7 @@ Result<std::string> RemoteOperators::answer_team(const std::string& line, const 
   nlohmann::json question = flat_question(line);
   if (question["command"] == "namespaces" && !is_order(line))
     return names_for_team(*view_.settings.tenants(), key.access);
-  if (question["command"] != "history")
+  if (question["command"] != "history" && question["command"] != "holders")
     return Error{" may not operate the service: it lacks the right `operate`"};
   const nlohmann::json space = question.value("namespace", nlohmann::json());
   if (space.is_number_unsigned() && !key.access.allow(space, Access::kWatch))

@@ -21,13 +21,7 @@ HoldQuery query_of(const HoldsView& view, const json& question) {
   query.time = {question.value("from_ns", kLongAgo), question.value("to_ns", kNever)};
   query.limit = static_cast<std::size_t>(
       std::clamp<std::int64_t>(question.value("limit", std::int64_t{100}), 1, 10'000));
-  if (!question.contains("namespaces")) return query;
-  std::vector<AccessRules::Range> ranges;
-  for (const json& range : question["namespaces"]) {
-    if (ranges.size() < AccessRules::kRangesMax)
-      ranges.push_back({range.at(0), range.at(1), Access::kWatch});
-  }
-  query.visible = AccessRules(std::move(ranges));
+  query.visible = visible_to(question);
   return query;
 }
 
@@ -49,13 +43,16 @@ std::string hold_answer(const HoldsView& view, const Tenants& tenants,
       .add("namespace", hold.namespace_id)
       .add("key", hold.key)
       .add("mode", wire::to_string(hold.mode))
-      .add("token", hold.token)
-      .add("token_text", std::to_string(hold.token))
-      .add("last_token", hold.last_token)
-      .add("last_token_text", std::to_string(hold.last_token))
-      .add("count", hold.count)
       .add("state", to_string(hold.step))
       .add_raw("began", interval_answer(hold.began));
+  const bool is_wait = is_failed_wait(hold.step);
+  if (!is_wait) {
+    answer.add("token", hold.token)
+        .add("token_text", std::to_string(hold.token))
+        .add("last_token", hold.last_token)
+        .add("last_token_text", std::to_string(hold.last_token))
+        .add("count", hold.count);
+  }
   if (const std::string name = tenants.name_of_namespace(hold.namespace_id); !name.empty())
     answer.add("namespace_name", name);
   if (!is_utf8(hold.key)) answer.add_bytes("key_bytes", hold.key);
@@ -64,10 +61,25 @@ std::string hold_answer(const HoldsView& view, const Tenants& tenants,
   if (!hold.cause().empty()) answer.add("cause", hold.cause());
   if (!hold.successor().empty()) answer.add("successor", hold.successor());
   if (hold.suspensions != 0) answer.add("suspensions", hold.suspensions);
-  if (hold.has_grant) answer.add("waited_us", hold.waited_us);
+  if (hold.has_grant)
+    answer.add("waited_us", is_wait
+                                ? (instant_of(hold.ended) - instant_of(hold.began)) / kMicrosecond
+                                : hold.waited_us);
   if (!hold.has_grant) answer.add_raw("may_be_older", "true");
   if (!view.is_alone()) answer.add_list("nodes", whole.nodes);
   return answer.finish();
+}
+
+std::string list_answer(const HoldsView& view, const Tenants& tenants, const HoldStory& story) {
+  std::string list = "[";
+  for (const HoldStory::Whole& whole : story.holds)
+    list.append(list.size() == 1 ? "" : ",").append(hold_answer(view, tenants, whole));
+  return std::move(list) + "]";
+}
+
+HoldQuery for_waits(HoldQuery query) {
+  query.of_waits = true;
+  return query;
 }
 
 json gap_answer(const HistoryGap& gap) {
@@ -106,7 +118,9 @@ json history_part(const HoldsView& view, const json& question) {
       if (holder.kind == wire::ClaimantKind::kHolds) held.push_back(record_of(look, entry, holder));
     }
   }
-  return {{"excerpts", view.history.select(query, held)}, {"loading", is_loading}};
+  return {{"excerpts", view.history.select(query, held)},
+          {"waits", view.history.select(for_waits(query), {})},
+          {"loading", is_loading}};
 }
 
 std::string history_answer(const HoldsView& view, const Tenants& tenants, const json& question) {
@@ -119,6 +133,7 @@ std::string history_answer(const HoldsView& view, const Tenants& tenants, const 
         std::clamp<std::int64_t>(unix_ms, 0, kNever / kMillisecond) * kMillisecond, tai_offset_ns);
   }
   std::vector<HoldExcerpt> excerpts;
+  std::vector<HoldExcerpt> of_waits;
   json answer{{"gaps", json::array()}, {"tai_offset_ns", tai_offset_ns}};
   for (const NodeAnswer& each : gather(view, asked, history_part(view, asked))) {
     if (!each.ok()) note_incomplete(answer, each.failure());
@@ -131,20 +146,22 @@ std::string history_answer(const HoldsView& view, const Tenants& tenants, const 
     }
     std::ranges::move(decode_excerpts(each.answer.value("excerpts", "")),
                       std::back_inserter(excerpts));
+    of_waits.append_range(decode_excerpts(each.answer.value("waits", "")));
   }
   if (is_for_cluster(view, asked) && view.cluster.report().map.version == 0)
     note_incomplete(answer,
                     "this node has not joined its cluster, so it knows no other node to ask");
   const HoldStory story = join_excerpts(excerpts, query_of(view, asked));
-  std::string line = R"({"holds":[)";
-  for (const HoldStory::Whole& whole : story.holds)
-    line.append(line.back() == '[' ? "" : ",").append(hold_answer(view, tenants, whole));
+  const HoldStory waits = join_excerpts(of_waits, for_waits(query_of(view, asked)));
   for (const HistoryGap& gap : story.gaps) {
     if (gap.cause != HistoryGap::Cause::kStart || !answer.contains("loading"))
       answer["gaps"].push_back(gap_answer(gap));
   }
   answer["truncated"] = story.is_truncated;
-  return std::move(line) + "]," + answer_line(tenants, std::move(answer)).substr(1);
+  answer["waits_truncated"] = waits.is_truncated;
+  return R"({"holds":)" + list_answer(view, tenants, story) + R"(,"failed_waits":)" +
+         list_answer(view, tenants, waits) + "," +
+         answer_line(tenants, std::move(answer)).substr(1);
 }
 
 }  // namespace driftlock

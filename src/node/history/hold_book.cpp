@@ -30,7 +30,8 @@ auto first_changed_after(std::uint64_t change, const Row& row) {
 }  // namespace
 
 bool HoldQuery::matches(const HoldRecord& hold) const {
-  return (key.empty() || key == hold.key) && visible.allow(hold.namespace_id, Access::kWatch) &&
+  return is_failed_wait(hold.step) == of_waits && (key.empty() || key == hold.key) &&
+         visible.allow(hold.namespace_id, Access::kWatch) &&
          namespace_id.value_or(hold.namespace_id) == hold.namespace_id &&
          search.matches(hold.key, hold.owner->client_id, hold.owner->description,
                         hold.owner->address);
@@ -47,8 +48,7 @@ bool HoldQuery::is_too_old(const HoldRecord& hold) const {
 
 HoldBook::Shelf HoldBook::shelf_for(const HoldRecord& hold) {
   if (!is_end(hold.step)) return kLasting;
-  const bool is_short = hold.count > 1 || length_of(hold) < HoldTrail::kLongHoldNs;
-  return hold.step == HoldStep::kReleased && is_short ? kShort : kNotable;
+  return hold.is_short() ? kShort : kNotable;
 }
 
 const HoldRecord* HoldBook::find(const HoldRecord& hold) const {
@@ -76,6 +76,7 @@ void HoldBook::note(HoldRecord& hold) {
     erase(*known);
   }
   const Shelf shelf = shelf_for(hold);
+  if (is_failed_wait(hold.step)) return put(hold, lock_hash, shelf);
   // A copy that has the beginning must get the end, under the same token.
   const bool may_run = shelf == kShort && !is_copied && length_of(hold) < kRunHoldNs;
   if (!may_run || !extends_run(hold, lock_hash)) put(hold, lock_hash, shelf);

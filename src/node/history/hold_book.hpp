@@ -24,6 +24,7 @@ struct HoldQuery {
   ClaimSearch search;
   Interval time{kLongAgo, kNever};
   std::size_t limit = 100;  // the newest
+  bool of_waits = false;    // the waits that have failed, instead of the holds
   AccessRules visible{};    // the namespaces that the asker may watch
   Nanoseconds enough_since_ns =
       kLongAgo;  // `limit` holds are known that began at this time or later

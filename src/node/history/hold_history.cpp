@@ -15,6 +15,7 @@ namespace {
 constexpr std::chrono::milliseconds kCopyEvery{250};
 constexpr std::size_t kPrefetchedEvents = 6;
 constexpr std::size_t kCopiedAtOnce = 250;
+constexpr std::uint8_t kWantsWaits = 1;  // ends a question for changes
 constexpr std::size_t kStoredAtOnce = 1000;
 constexpr std::ptrdiff_t kGoneBooksMax = 4;
 constexpr std::chrono::milliseconds kWriteEvery{250};
@@ -184,7 +185,7 @@ void HoldHistory::read_trails() {
         ++hold.suspensions;
       }
       own_.note(hold);
-      if (setup_.log) setup_.log(hold);
+      if (setup_.log && !is_failed_wait(hold.step)) setup_.log(hold);
       if (hold.step == HoldStep::kSteppedDown || hold.step == HoldStep::kFailed) log_failure(hold);
     }
     if (!reader.take_loss()) continue;
@@ -274,6 +275,8 @@ std::string HoldHistory::changes_for(const std::string& question) {
   const std::lock_guard held(mutex_);
   HoldExcerpt changes = own_.changes_after(start == setup_.start ? change : 0, kCopiedAtOnce);
   changes.start = setup_.start;
+  if (reader.left() == 0)
+    std::erase_if(changes.holds, [](const HoldRecord& each) { return is_failed_wait(each.step); });
   return encode({changes});
 }
 
@@ -301,7 +304,8 @@ std::vector<PeerDesk::Errand> HoldHistory::follow_peers(const ClusterReport& rep
     }
     copy->pace.asked(period);
     errands.push_back(
-        {copy->node, node.alive, cluster::Writer().put(copy->start).put(copy->last_change).take()});
+        {copy->node, node.alive,
+         cluster::Writer().put(copy->start).put(copy->last_change).put(kWantsWaits).take()});
   }
   if (std::ranges::count_if(copies_, [](const PeerBook& each) { return each.gone_ns != kNever; }) >
       kGoneBooksMax) {

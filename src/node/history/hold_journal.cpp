@@ -31,12 +31,6 @@ std::string utc_now() {
   return text.data();
 }
 
-bool is_short_hold(const HoldRecord& hold) {
-  return hold.step == HoldStep::kReleased &&
-         (hold.count > 1 ||
-          instant_of(hold.ended) - instant_of(hold.began) < HoldTrail::kLongHoldNs);
-}
-
 // Gathers the lines of all files by incarnation.
 class JournalReader {
  public:
@@ -126,7 +120,7 @@ std::string HoldJournal::text_of(HistoryLine line) const {
 void HoldJournal::add_holds(const HoldExcerpt& changes, Lines& lines) {
   for (const HoldRecord& hold : changes.holds) {
     const auto before = lasting_.extract(hold.token);
-    const bool is_long = (is_end(hold.step) && !is_short_hold(hold)) ||
+    const bool is_long = (is_end(hold.step) && !hold.is_short()) ||
                          (!before.empty() && before.mapped().is_in_long_file);
     (is_long ? lines.of_long : lines.of_short) += text_of({.kind = LineKind::kHold, .hold = hold});
     if (!is_end(hold.step)) lasting_[hold.token] = {hold, is_long};

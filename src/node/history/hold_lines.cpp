@@ -89,10 +89,12 @@ HoldRecord read_hold(const json& object) {
   if (hold.key.empty() || hold.key.size() > wire::kKeyBytesMax)
     throw std::invalid_argument("no key");
   hold.mode = value_for<wire::Mode>(kHoldModes, object.at("mode"));
-  hold.step = value_for<HoldStep>(kHoldSteps, object.at("state"));
+  if (object.at("state") != to_string(HoldStep::kWaitRefused))
+    hold.step = value_for<HoldStep>(kHoldSteps, object.at("state"));
   for (const HoldStep step :
        {HoldStep::kSteppedDown, HoldStep::kOverlong, HoldStep::kWithdrawn, HoldStep::kNotServed,
-        HoldStep::kNotResumed, HoldStep::kFailed, HoldStep::kTakenBack}) {
+        HoldStep::kNotResumed, HoldStep::kFailed, HoldStep::kTakenBack, HoldStep::kWaitTimedOut,
+        HoldStep::kWaitCancelled, HoldStep::kWaitAbandoned, HoldStep::kWaitRefused}) {
     if (object.value("reason", "") == reason_of(step)) hold.step = step;
   }
   hold.token = id_in(object.at("token"));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "src/base/text_hash.hpp"
 #include "src/cluster/records/bytes.hpp"
 #include "src/wire/client_description.hpp"
 
@@ -47,9 +48,11 @@ struct ExcerptWriter {
   cluster::Writer bytes;
 
   void field(const std::string& text) { bytes.text(text); }
-  // Earlier releases know no later step. restore_reason() finds it in the owner's description.
+  // Earlier releases know no later step. restore_reason() finds it in the owner's description. They
+  // never ask for failed waits.
   void field(HoldStep step) {
-    bytes.put(static_cast<std::uint8_t>(step > HoldStep::kNotResumed ? HoldStep::kReleased : step));
+    bytes.put(static_cast<std::uint8_t>(
+        step > HoldStep::kNotResumed && !is_failed_wait(step) ? HoldStep::kReleased : step));
   }
   template <typename T>
   void field(const T& value) {
@@ -81,6 +84,16 @@ struct ExcerptReader {
   }
 };
 
+// Stands in for a token, and is above all tokens.
+std::uint64_t id_of_wait(const HoldRecord& wait) {
+  const std::string facts = cluster::Writer()
+                                .put(wait.owner->session_id)
+                                .put(wait.began.earliest)
+                                .put(wait.namespace_id)
+                                .take();
+  return TextHash().add(facts).add(wait.key).value() | std::uint64_t{1} << 63U;
+}
+
 void restore_reason(HoldRecord& hold) {
   if (hold.step != HoldStep::kReleased) return;
   const std::string_view reason = ClientDescription::value_in(hold.owner->description, "reason");
@@ -90,6 +103,11 @@ void restore_reason(HoldRecord& hold) {
 }
 
 }  // namespace
+
+bool HoldRecord::is_short() const {
+  return (step == HoldStep::kReleased || is_failed_wait(step)) &&
+         (count > 1 || instant_of(ended) - instant_of(began) < HoldTrail::kLongHoldNs);
+}
 
 bool HoldRecord::has_travelled() const {
   return !has_grant || step == HoldStep::kMoved || arrived_ns != instant_of(began);
@@ -137,6 +155,10 @@ HoldRecord record_of(const HoldEvent& event, std::shared_ptr<HoldOwner> owner) {
   hold.waited_us = event.waited_us;
   hold.arrived_ns = instant_of(hold.began);
   hold.owner = std::move(owner);
+  if (is_failed_wait(event.step)) {
+    hold.has_grant = true;
+    hold.token = hold.last_token = id_of_wait(hold);
+  }
   return hold;
 }
 
@@ -153,6 +175,7 @@ const char* to_string(HoldStep step) {
   constexpr std::array kNames{"held",    "held",    "held",    "unknown",  "moved",    "released",
                               "died",    "expired", "forced",  "upgraded", "released", "released",
                               "expired", "expired", "expired", "released", "released"};
+  if (is_failed_wait(step)) return "not_granted";
   const auto index = static_cast<std::size_t>(step);
   return index < kNames.size() ? kNames[index] : "unknown";
 }
@@ -173,6 +196,14 @@ std::string_view reason_of(HoldStep step) {
       return "failed";
     case HoldStep::kTakenBack:
       return "taken_back";
+    case HoldStep::kWaitTimedOut:
+      return "timed_out";
+    case HoldStep::kWaitCancelled:
+      return "cancelled";
+    case HoldStep::kWaitAbandoned:
+      return "session_ended";
+    case HoldStep::kWaitRefused:
+      return "refused";
     default:
       return "";
   }

@@ -19,13 +19,13 @@ struct HoldOwner {
   Endpoint address{};         // port 0: not known
 };
 
-// One hold at one node, or a run of very short holds by one session.
 // Whether the record of such an end names the successor, and the cause if the node knows one.
 [[nodiscard]] constexpr bool is_explained(HoldStep step) {
   return step == HoldStep::kSteppedDown || step == HoldStep::kFailed ||
          step == HoldStep::kTakenBack;
 }
 
+// One hold at one node, a run of very short holds by one session, or a wait that has failed.
 struct HoldRecord {
   std::uint16_t namespace_id = 0;
   std::string key;
@@ -49,6 +49,8 @@ struct HoldRecord {
   void explain_end(const std::string& cause, const std::string& successor);
   // Takes over what another record of the same hold knows about its beginning.
   void inherit(const HoldRecord& other);
+  // Whether it has ended soon, and in an ordinary way.
+  [[nodiscard]] bool is_short() const;
   // Whether the hold came from another node or incarnation, or went to one.
   [[nodiscard]] bool has_travelled() const;
 };

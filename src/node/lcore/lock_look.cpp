@@ -14,6 +14,12 @@ std::uint64_t life_of(const Engine& engine, const Session& session) {
   return engine.sessions().origin(session).client_life;
 }
 
+std::uint32_t count_holders(const LockTable& locks, std::uint32_t lock) {
+  std::uint32_t count = 0;
+  for (std::uint32_t i = locks.first_holder(lock); i != kNil; i = locks.next_holder(i)) ++count;
+  return count;
+}
+
 }  // namespace
 
 class LockLook::Names {
@@ -41,13 +47,18 @@ LockLook::LockLook(std::size_t locks_max, bool waiting, LockFilter filter)
   entries_.reserve(locks_max);
   texts_.reserve(locks_max * kTextPerLock + kNameBytesMax);
   holders_.reserve(locks_max * kClaimsPerLock);
-  if (waiting) waiters_.reserve(locks_max * kClaimsPerLock);
+  if (waiting || filter_.with_queues) waiters_.reserve(locks_max * kClaimsPerLock);
 }
 
 bool LockLook::run(Engine& engine, const ClockReading& now) {
   taken_at_ = now;
+  const std::uint64_t first = filter_.page.value_or(0);
+  if (lcores_ < first >> 32U) cursor_ = engine.locks().locks_max();
+  if (lcores_ == first >> 32U)
+    cursor_ = std::max(cursor_, static_cast<std::uint32_t>(std::min<std::uint64_t>(
+                                    first & UINT32_MAX, engine.locks().locks_max())));
   cursor_ = engine.visit_locks(cursor_, kRecordsPerTurn, [&](std::uint32_t lock) {
-    if (waiting_ && !engine.locks().has_waiters(lock)) return;
+    if ((truncated_ && filter_.page) || (waiting_ && !engine.locks().has_waiters(lock))) return;
     const Match match = match_of(engine, lock);
     if (match == Match::kPerhaps) ++undecided_;
     if (match == Match::kYes && skipped_++ >= filter_.skip) copy(engine, lock, now);
@@ -62,6 +73,7 @@ LockLook::Match LockLook::match_of(const Engine& engine, std::uint32_t lock_inde
   const LockTable& locks = engine.locks();
   if (filter_.namespace_id && locks.namespace_of(lock_index) != *filter_.namespace_id)
     return Match::kNo;
+  if (!filter_.visible.allow(locks.namespace_of(lock_index), Access::kWatch)) return Match::kNo;
   std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
   const std::size_t length = locks.copy_key(lock_index, bytes);
   const std::string_view key(reinterpret_cast<const char*>(bytes.data()), length);
@@ -98,12 +110,22 @@ LockLook::Text LockLook::keep(std::string_view text) {
   return kept;
 }
 
+bool LockLook::has_room_for(const LockTable& locks, std::uint32_t lock_index) const {
+  if (entries_.size() == entries_.capacity()) return false;
+  if (!filter_.page || entries_.empty()) return true;
+  return count_holders(locks, lock_index) <= holders_.capacity() - holders_.size() &&
+         (waiters_.capacity() == 0 ||
+          locks.waiters(lock_index) <= waiters_.capacity() - waiters_.size());
+}
+
 void LockLook::copy(const Engine& engine, std::uint32_t lock_index, const ClockReading& now) {
-  if (entries_.size() == entries_.capacity()) {
+  const LockTable& locks = engine.locks();
+  const bool fits = has_room_for(locks, lock_index);
+  next_page_ = (std::uint64_t{lcores_} << 32U) + lock_index + (fits ? 1 : 0);
+  if (!fits) {
     truncated_ = true;
     return;
   }
-  const LockTable& locks = engine.locks();
   const LockRecord& lock = locks.lock(lock_index);
   Entry& entry = entries_.emplace_back();
   entry.key_length = locks.copy_key(lock_index, entry.key);
@@ -114,9 +136,10 @@ void LockLook::copy(const Engine& engine, std::uint32_t lock_index, const ClockR
   entry.permits_max = lock.permits_max;
   entry.lcore = lcores_;
   entry.waiters = locks.waiters(lock_index);
+  entry.holders = count_holders(locks, lock_index);
   const auto now_us = static_cast<std::uint32_t>(now.tai.middle() / kMicrosecond);
   copy_holders(engine, lock_index, now_us);
-  if (waiting_) copy_waiters(engine, lock_index, now_us);
+  if (waiters_.capacity() != 0) copy_waiters(engine, lock_index, now_us);
 }
 
 void LockLook::copy_holders(const Engine& engine, std::uint32_t lock_index, std::uint32_t now_us) {

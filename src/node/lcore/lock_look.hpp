@@ -13,6 +13,7 @@
 #include "src/datapath/fast_path.hpp"
 #include "src/lock/deadlock.hpp"
 #include "src/node/lcore/claim_search.hpp"
+#include "src/wire/access.hpp"
 
 namespace driftlock {
 
@@ -22,7 +23,12 @@ struct LockFilter {
   std::string prefix{};  // of the name
   ClaimSearch search{};  // matches a holder or a waiter
   std::optional<std::uint16_t> namespace_id{};
-  std::size_t skip = 0;  // matches to skip
+  AccessRules visible{};  // the namespaces that the asker may watch
+  std::size_t skip = 0;   // matches to skip
+  // For a list in pages: 0, or LockLook::next_page() of the page before. No page cuts a lock that
+  // would fit into the next one.
+  std::optional<std::uint64_t> page{};
+  bool with_queues = false;  // also if all locks are selected
 };
 
 class LockLook final : public EngineTask {
@@ -59,6 +65,7 @@ class LockLook final : public EngineTask {
     std::uint16_t permits_max = 0;
     std::uint32_t lcore = 0;  // in the order in which they were asked
     std::uint32_t waiters = 0;
+    std::uint32_t holders = 0;  // also those that did not fit
     std::size_t key_length = 0;
     std::array<std::uint8_t, wire::kKeyBytesMax> key{};
     Text full_name;                // if it is longer than the key, and known
@@ -93,6 +100,7 @@ class LockLook final : public EngineTask {
   // The same, with clients named as every node of a cluster names them.
   [[nodiscard]] std::vector<WaitEdge> wait_edges_of_clients() const;
   [[nodiscard]] bool truncated() const { return truncated_; }
+  [[nodiscard]] std::uint64_t next_page() const { return next_page_; }
   // The locks that are left out because only their unknown full names could fit the prefix.
   [[nodiscard]] std::size_t undecided() const { return undecided_; }
   // Time of the last slice.
@@ -107,6 +115,7 @@ class LockLook final : public EngineTask {
   [[nodiscard]] bool has_match(const Engine& engine, std::uint32_t lock_index,
                                std::string_view name) const;
   [[nodiscard]] Text keep(std::string_view text);
+  [[nodiscard]] bool has_room_for(const LockTable& locks, std::uint32_t lock_index) const;
   void copy(const Engine& engine, std::uint32_t lock_index, const ClockReading& now);
   void copy_holders(const Engine& engine, std::uint32_t lock_index, std::uint32_t now_us);
   void copy_waiters(const Engine& engine, std::uint32_t lock_index, std::uint32_t now_us);
@@ -124,6 +133,8 @@ class LockLook final : public EngineTask {
   std::uint32_t lcores_ = 0;  // scanned so far
   std::uint32_t cursor_ = 0;
   bool truncated_ = false;
+  std::uint64_t next_page_ =
+      filter_.page.value_or(0);  // the lcore in the high half, the record in the low one
   ClockReading taken_at_;
   std::vector<Entry> entries_;  // capacity is set at construction and never exceeded
   std::vector<Holder> holders_;

@@ -22,6 +22,15 @@ constexpr auto kScript = std::to_array<std::uint8_t>({
 constexpr auto kPlot = std::to_array<std::uint8_t>({
 #embed "page/plot.js"
 });
+constexpr auto kDom = std::to_array<std::uint8_t>({
+#embed "page/dom.js"
+});
+constexpr auto kLocks = std::to_array<std::uint8_t>({
+#embed "page/locks.js"
+});
+constexpr auto kAddress = std::to_array<std::uint8_t>({
+#embed "page/address.js"
+});
 constexpr auto kIcon = std::to_array<std::uint8_t>({
 #embed "page/icon.svg"
 });
@@ -34,6 +43,9 @@ const PageFile* find_page_file(std::string_view path) {
       PageFile{"/page/page.css", "text/css; charset=utf-8", as_text(kStyle)},
       PageFile{"/page/page.js", "text/javascript; charset=utf-8", as_text(kScript)},
       PageFile{"/page/plot.js", "text/javascript; charset=utf-8", as_text(kPlot)},
+      PageFile{"/page/dom.js", "text/javascript; charset=utf-8", as_text(kDom)},
+      PageFile{"/page/locks.js", "text/javascript; charset=utf-8", as_text(kLocks)},
+      PageFile{"/page/address.js", "text/javascript; charset=utf-8", as_text(kAddress)},
       PageFile{"/page/icon.svg", "image/svg+xml", as_text(kIcon)},
   };
   const auto* const found = std::ranges::find(files, path, &PageFile::path);

@@ -18,9 +18,10 @@ struct PageSection {
 constexpr std::array kSections{
     PageSection{"clock", R"({"command": "clock"})"},
     PageSection{"locks", R"({"command": "holders", "scope": "cluster", "limit": 50})", true},
-    PageSection{"waiting",
-                R"({"command": "holders", "scope": "cluster", "waiting": true, "limit": 50})",
-                true},
+    PageSection{
+        "waiting",
+        R"({"command": "holders", "scope": "cluster", "waiting": true, "hottest": true, "limit": 20})",
+        true},
     // What a node has not got is answered with an error, and the page leaves it out.
     PageSection{"clocks", R"({"command": "clocks"})"},
     PageSection{"cluster", R"({"command": "cluster"})"},
@@ -72,16 +73,17 @@ std::string StatusPage::make_state(bool shows_names) const {
   return out + "}\n";
 }
 
-std::string StatusPage::search_json(const std::string& word, const std::string& space,
-                                    std::int64_t from_unix_ms, std::int64_t to_unix_ms) {
+std::string StatusPage::search_json(const Search& search) {
+  const auto& [word, name_of_lock, space, from_unix_ms, to_unix_ms] = search;
   using nlohmann::json;
   const std::unique_lock lock(search_mutex_, std::try_to_lock);
   const Nanoseconds now_ns =
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
   if (!lock.owns_lock() || !searches_.take(now_ns, 5.0, 10.0)) return "";
-  const bool is_filtered = !word.empty() || !space.empty();
+  const bool is_filtered = !word.empty() || !name_of_lock.empty() || !space.empty();
   json question{
       {"scope", "cluster"}, {"search", word}, {"limit", is_filtered || to_unix_ms != 0 ? 50 : 5}};
+  if (!name_of_lock.empty()) question.update({{"key", name_of_lock}, {"queues", true}});
   if (!space.empty()) {
     const std::optional<std::uint16_t> id = view_.settings.tenants()->find_namespace(space);
     if (!id) return R"({"error":"a namespace is a number from 0 to 65535, or has a name"})";
@@ -94,6 +96,7 @@ std::string StatusPage::search_json(const std::string& word, const std::string& 
        {std::pair("locks", "holders"), std::pair("clients", "clients"),
         std::pair("history", "history")}) {
     if (!is_filtered && command != std::string_view("history")) continue;  // the state has them
+    if (!name_of_lock.empty() && command == std::string_view("clients")) continue;
     question["command"] = command;
     append(out, name,
            answer_admin(question.dump(-1, ' ', false, json::error_handler_t::replace), view_,

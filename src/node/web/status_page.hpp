@@ -27,11 +27,16 @@ class StatusPage {
   [[nodiscard]] std::string state_json(bool shows_names);
   // {"fields": [...], "samples": [[...], ...]}, oldest first; `since_unix_ms`: later ones only.
   [[nodiscard]] std::string history_json(std::int64_t since_unix_ms) const;
-  // `locks`, `clients` and `history` that match `word`, in the namespace `space` unless that is
-  // empty; the last between two times, unless they are 0. Empty if another search runs, or if there
-  // were more than five a second.
-  [[nodiscard]] std::string search_json(const std::string& word, const std::string& space,
-                                        std::int64_t from_unix_ms, std::int64_t to_unix_ms);
+  struct Search {
+    std::string word;
+    std::string lock;   // one whole name, instead of `word`; then the locks have their queues
+    std::string space;  // empty: all namespaces
+    std::int64_t from_unix_ms = 0;  // of the history; both 0: its newest part
+    std::int64_t to_unix_ms = 0;
+  };
+  // The `locks`, `clients` and `history` that match. Empty if another search runs, or if there were
+  // more than five a second.
+  [[nodiscard]] std::string search_json(const Search& search);
 
  private:
   struct State {

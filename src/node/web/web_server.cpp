@@ -60,8 +60,9 @@ struct WebServer::Server {
     if (path.ends_with("/api/search")) {
       if (!shows_names)
         return {R"({"error":")" + std::string(kNamesAreHidden) + R"("})", "application/json"};
-      std::string found = page.search_json(request.parameter("q"), request.parameter("namespace"),
-                                           number_of(request, "from"), number_of(request, "to"));
+      std::string found = page.search_json({request.parameter("q"), request.parameter("lock"),
+                                            request.parameter("namespace"),
+                                            number_of(request, "from"), number_of(request, "to")});
       if (found.empty()) return {.body = "too many searches at once\n", .status = 429};
       return {std::move(found), "application/json"};
     }

@@ -85,7 +85,7 @@ def check_search_and_history(browser, site):
         until("the end is shown", lambda: re.search(token + r".*\tforced", text_of(browser, "#history")))
         assert browser.script("return document.querySelectorAll('main img, main b').length") == 0
         browser.script("[...document.querySelectorAll('#history a')].find(a => a.text.includes('img')).click()")
-        until("a link searches", lambda: "0:plain" not in (text := text_of(browser, "#history")) and token in text)
+        until("a link opens the lock", lambda: "0:plain" not in (text := text_of(browser, "#history")) and token in text)
         began = re.search(r"(\S+) (\S+)\.\d+\t0:<img", text_of(browser, "#history"))
         type_into(browser, "at", "2020-01-01T03:12")
         until("only a gap", lambda: token not in (text := text_of(browser, "#history")) and "\tgap" in text)

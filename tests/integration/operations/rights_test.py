@@ -85,7 +85,13 @@ def case_a_team_asks_only_about_its_namespaces(service: Service) -> None:
                         (["--search", "job"], [7, 9]), (["other:job"], [])):
         code, said = command("--config", config, "--json", "history", *words)
         assert code == 0 and [hold["namespace"] for hold in json.loads(said)["holds"]] == seen, (words, said)
-    for question in ["history"], ["list"], ["value", "job"], ["watch", "job", "--once"]:
+    with service.client(namespace=8) as other, other.lock("job"), \
+            service.client(namespace=7) as holder, holder.lock("job"), \
+            service.spawn(service.command_line(1, "-n", "7", "--description", "second", "lock", "job")):
+        until("it waits", lambda: "second" in command("--config", config, "holders", "billing:job")[1])
+        listed = json.loads(command("--config", config, "--json", "holders")[1])["locks"]
+        assert [lock["namespace"] for lock in listed] == [7], listed
+    for question in ["history"], ["holders"], ["list"], ["value", "job"], ["watch", "job", "--once"]:
         code, said = command("--config", config, "--json", "-n", "8", *question)
         assert code == 1 and json.loads(said)["error"] == "denied", said
     assert command("--config", config, "namespace") == (0, "7  name=billing\n")

@@ -1,4 +1,4 @@
-"""An answer is whole, or says that it may not be: after a restart, and for long names.
+"""An answer is whole, or says that it may not be: after a restart, for long names, in pages, and about waits.
 
 usage: whole_answers_test.py DRIFTLOCKD DRIFTLOCK
 """
@@ -10,6 +10,7 @@ import threading
 from harness import until
 from service import Service, driftlock, run_cases
 
+SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
 FOLDER = "a/folder/with/more/than/31/bytes/of/name/"
 
 
@@ -61,6 +62,49 @@ def case_long_names_that_the_node_has_forgotten(service: Service) -> None:
     assert code == 1 and "more locks may have the prefix" in said, said
     assert service.command(1, "force-release", "--prefix", FOLDER[:20], "--now", "--yes")[0] == 0
     until("only the other lock is left", lambda: [lock.token for lock in client.list_locks("")] == [other.token])
+
+
+def case_pages_have_every_lock_that_stays(service: Service) -> None:
+    service.start()
+    client = service.client()
+    locks = [client.lock(f"job/{number}", wait=30) for number in range(35)]
+    for _ in range(40):
+        service.client().lock("job/read", mode="shared")
+    found, skips = [], {}
+    for _ in range(5):
+        page = service.site(1).ask("holders", limit=10, skips=skips)
+        assert "incomplete" not in page and all(len(each["holders"]) == each["holder_count"] for each in page["locks"])
+        found, skips = found + [each["key"] for each in page["locks"]], page["skips"]
+        next(lock for lock in locks if lock.still_held() and lock.key in found).release()
+    assert not page["truncated"] and sorted(found) == sorted([lock.key for lock in locks] + ["job/read"])
+
+
+def case_a_wait_that_fails_is_in_the_history(service: Service) -> None:
+    service.start_etcd()
+    service.three_nodes()
+    service.client(SERVERS).lock("job", wait=60)
+    assert service.command(1, "run", "job", "--try", "--", "true")[0] == 124
+    assert service.command(1, "run", "job", "--wait", "400ms", "--", "true")[0] == 124
+    owner = service.ask(1, "cluster", "where", "job")["node"]
+    other = owner % 3 + 1
+    for number in signal.SIGTERM, signal.SIGKILL:
+        waiter = service.spawn(service.command_line(1, "lock", "job", "--term", "1s"))
+        until("it waits", lambda: service.ask(1, "holders", "job")["locks"][0]["queue"])
+        waiter.send_signal(number)
+        until("it has left", lambda: not service.ask(1, "holders", "job")["locks"][0]["queue"])
+
+    def check(answer):
+        assert [hold["state"] for hold in answer["holds"]] == ["held"], answer
+        timed_out, interrupted, killed = answer["failed_waits"]
+        assert timed_out["reason"] == "timed_out" and timed_out["waited_us"] > 300_000, timed_out
+        assert interrupted["reason"] in ("cancelled", "session_ended") and killed["reason"] == "session_ended", answer
+
+    check(service.ask(other, "history", "job"))
+    assert "in vain (timed out)" in service.command(1, "history", "job")[1]
+    assert service.site(owner).ask("times")["times"][0]["waited"]["count"] >= 3
+    service.restart(owner)
+    until("the files are read", lambda: "loading" not in service.ask(owner, "history", "job"))
+    assert len(service.ask(owner, "history", "job")["failed_waits"]) == 3
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ def need_chromium():
 
 
 class Browser:
-    """Chromium in `namespace`, which has its loopback interface up."""
+    """Chromium in `namespace`, which has its loopback interface up. None: in the test's own network namespace."""
 
     def __init__(self, namespace):
         self._namespace = namespace
@@ -38,9 +38,9 @@ class Browser:
     def __enter__(self):
         self._folder = tempfile.mkdtemp(prefix="driftlock-chromium.")
         # A group of its own: chromedriver's children are ended with it.
+        inside = ["ip", "netns", "exec", self._namespace.name] if self._namespace else []
         self._driver = subprocess.Popen(
-            ["ip", "netns", "exec", self._namespace.name, CHROMEDRIVER, f"--port={PORT}",
-             "--allowed-ips=127.0.0.1"],
+            [*inside, CHROMEDRIVER, f"--port={PORT}", "--allowed-ips=127.0.0.1"],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
         try:
             return self._begin()
@@ -78,6 +78,12 @@ class Browser:
         """The value that the body of a function, run in the page, returns."""
         return self._ask("POST", f"/session/{self._session}/execute/sync",
                          {"script": text, "args": []})
+
+    def press(self, key: str) -> None:
+        """A character, or one of WebDriver's codes for other keys."""
+        strokes = [{"type": "keyDown", "value": key}, {"type": "keyUp", "value": key}]
+        self._ask("POST", f"/session/{self._session}/actions",
+                  {"actions": [{"type": "key", "id": "keyboard", "actions": strokes}]})
 
     def resize(self, width, height):
         self._ask("POST", f"/session/{self._session}/window/rect", {"width": width, "height": height})

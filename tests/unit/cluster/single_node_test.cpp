@@ -126,7 +126,8 @@ TEST_F(SingleNodeTest, APauseDuringTheStartShortensNoKeptLock) {
   std::unique_ptr<Duties> duties;
   cluster::SingleNode single(std::move(found), {access_to(engine, duties)}, *this);
   after_next_reading_ = [this] { now_ns_ += 3 * kSecond; };
-  const std::optional<cluster::KeptWrite> write = single.turn();
+  ASSERT_FALSE(single.turn());  // it joins, and loads the file in its next turn
+  const auto write = single.turn();
   ASSERT_TRUE(write);
   const auto file = cluster::decode_kept_content(write->head + write->batch);
   ASSERT_EQ(file->records.size(), 1U);

@@ -17,4 +17,13 @@ TEST(QueueTrends, AQueueRisesUntilItIsUsualAndIsForgottenOnceEmpty) {
   EXPECT_TRUE(trends.locks().empty());
 }
 
+TEST(QueueTrends, AQueueRisesOnlyWhileItGrows) {
+  QueueTrends trends;
+  std::vector<ContendedLock> queues{{0, "job", 1}};
+  for (int i = 0; i < 30; ++i, ++queues[0].waiters) trends.add(queues);
+  EXPECT_TRUE(trends.locks()[0].is_rising());
+  for (int i = 0; i < 11; ++i) trends.add(queues);
+  EXPECT_FALSE(trends.locks()[0].is_rising());
+}
+
 }  // namespace driftlock::test::predict_queue_test

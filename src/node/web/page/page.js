@@ -1,20 +1,12 @@
 // The status page: asks the node once a second and shows what it says. Read only.
+import { address_of, current_view, from_utc, search_query, to_utc } from "./address.js";
+import { by_id, count, duration, element, facts, listing, set_text, table, update } from "./dom.js";
+import { show_history, show_holders, show_hot, show_lock } from "./locks.js";
 import { Plot } from "./plot.js";
 
 const HISTORY_MAX = 900;
+const SILENT_AFTER_MS = 3000;
 const SIGMAS = 4.5; // of the statistical bound, docs/timekeeping.md
-
-const by_id = (id) => document.getElementById(id);
-const is_filtered = () => Boolean(by_id("word").value || by_id("namespace").value);
-
-export function duration(ns) {
-  const size = Math.abs(ns);
-  for (const [unit, length] of [["days", 86400e9], ["h", 3600e9], ["min", 60e9], ["s", 1e9], ["ms", 1e6], ["µs", 1e3]]) {
-    if (size >= length) return `${Number((ns / length).toPrecision(3))} ${unit}`;
-  }
-  return ns === 0 ? "0" : `${Math.round(ns)} ns`;
-}
-const count = (value) => value.toLocaleString("en", { maximumFractionDigits: 2 });
 
 const known = (sample, value) => (sample.state === "LOST" ? NaN : value);
 const clock_plot = new Plot(by_id("clock-plot"), {
@@ -67,72 +59,6 @@ async function refresh_history() {
   for (const plot of [clock_plot, traffic_plot, occupancy_plot]) plot.draw(samples);
 }
 
-function element(name, { text = "", className = "" } = {}) {
-  const made = document.createElement(name);
-  made.textContent = text;
-  made.className = className;
-  return made;
-}
-
-function facts(target, pairs) {
-  target.replaceChildren(...pairs.map(([name, value]) => {
-    const pair = document.createElement("div");
-    pair.append(element("dt", { text: name }), element("dd", { text: value }));
-    return pair;
-  }));
-}
-
-// columns: [[title, cell(row)]]; a cell is text, a number, or an element.
-function table(target, columns, rows, empty) {
-  const head = document.createElement("tr");
-  head.append(...columns.map(([title, , className = ""]) => element("th", { text: title, className })));
-  const body = rows.map((row) => {
-    const line = document.createElement("tr");
-    line.append(...columns.map(([, cell, className = ""]) => {
-      const value = cell(row);
-      const made = element("td", { className });
-      made.append(value instanceof Node ? value : String(value ?? ""));
-      return made;
-    }));
-    return line;
-  });
-  if (rows.length === 0) {
-    const line = document.createElement("tr");
-    const cell = element("td", { text: empty, className: "empty" });
-    cell.colSpan = columns.length;
-    line.append(cell);
-    body.push(line);
-  }
-  target.replaceChildren(head, ...body);
-}
-
-// Describes a holder or waiter by its own description, if it gave one.
-function who(claimant) {
-  const known = [claimant.who, claimant.address].filter(Boolean).join(", ");
-  const kept = claimant.kept_for ? `, kept for: ${claimant.kept_for}` : claimant.kept_until_ns ? ", kept" : "";
-  return `${claimant.name}${known ? ` (${known})` : ""}${kept}`;
-}
-
-// As the command prints them: control and direction characters could disguise a name.
-const escaped = (text) => text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029\ufeff]/gu, (found) => {
-  const digits = found.charCodeAt(0).toString(16).padStart(4, "0");
-  return found === "\n" ? "\\n" : found < "\x80" ? `\\x${digits.slice(2)}` : `\\u${digits}`;
-});
-
-// A link to the search for that lock.
-function name_of(lock) {
-  const link = element("a", { text: `${lock.namespace_name ?? lock.namespace}:${escaped(lock.key)}`, className: "key" });
-  link.href = `${location.href.split("#")[0]}#${new URLSearchParams({ q: lock.key.slice(0, 200) })}`;
-  return link;
-}
-
-// A table of an answer that may be incomplete. Then it never claims that there is nothing.
-function listing(id, answer, columns, rows, empty) {
-  table(by_id(id), columns, rows, answer.error ?? (answer.incomplete ? "Unknown." : empty));
-  const notes = [answer.incomplete && `Not all is known: ${answer.incomplete}.`, answer.truncated && "There are more: narrow the search."];
-  if (notes.some(Boolean)) by_id(id).append(element("caption", { text: notes.filter(Boolean).join(" ") }));
-}
-
 // The state of the whole service, as text and class.
 function verdict(status, deadlocks) {
   if (!status.ready || status.problems.some((problem) => problem.stops_locks)) return ["some locks are not served", "LOST"];
@@ -146,22 +72,26 @@ function readiness({ ready, nodes }) {
   return [`${serving} of ${nodes.length} nodes ready`, serving === nodes.length ? "ok" : "warning"];
 }
 
+function show_badges(badges) {
+  document.title = `${by_id("node").textContent}: ${badges[0][0]}`;
+  update(by_id("badges"), badges.map(([text, look]) => element("span", { text, className: `badge ${look}` })));
+}
+
 function show_head({ status, clock, waiting }) {
-  by_id("node").textContent = status.node;
+  set_text(by_id("node"), status.node);
   const badges = [verdict(status, waiting.deadlocks ?? []), readiness(status), [`clock ${clock.state}`, clock.state]];
-  document.title = `${status.node}: ${badges[0][0]}`;
-  by_id("badges").replaceChildren(...badges.map(([text, look]) => element("span", { text, className: `badge ${look}` })));
-  by_id("problems").replaceChildren(...status.problems.map((problem) => {
+  show_badges(badges);
+  update(by_id("problems"), status.problems.map((problem) => {
     const item = element("li", { text: problem.text, className: problem.level === "error" ? "LOST" : "HOLDOVER" });
     item.append(...(problem.details ?? []).map((text) => element("strong", { text })),
       element("small", { text: `Remedy: ${problem.remedy}` }));
     return item;
   }));
-  by_id("facts").textContent =
+  set_text(by_id("facts"),
     `version ${status.version}, epoch ${status.epoch}, up ${duration(status.uptime_s * 1e9)}, ` +
     `${status.port.address} by ${status.port.kind}${status.port.device ? ` (${status.port.device})` : ""}, ` +
     `${count(status.sessions)} of ${count(status.sessions_max)} sessions, ` +
-    `${count(status.locks)} of ${count(status.locks_max)} locks`;
+    `${count(status.locks)} of ${count(status.locks_max)} locks`);
 }
 
 function show_clock(clock) {
@@ -173,45 +103,6 @@ function show_clock(clock) {
   if (clock.steps) pairs.push(["steps", clock.steps]);
   if (clock.trouble) pairs.push(["trouble", clock.trouble]);
   facts(by_id("clock-facts"), pairs);
-}
-
-function show_hot(answer) {
-  const { locks, deadlocks = [] } = answer;
-  const rows = [...locks].sort((a, b) => Boolean(b.rising) - Boolean(a.rising) || b.waiters - a.waiters).slice(0, 20);
-  const most = Math.max(1, ...rows.map((lock) => lock.waiters));
-  const bar = (lock) => {
-    const made = element("span", { className: "bar" });
-    made.style.width = `${Math.max(2, (lock.waiters / most) * 160)}px`;
-    return made;
-  };
-  const longest = (lock) => Math.max(0, ...(lock.queue ?? []).map((waiter) => waiter.waited_ms));
-  listing("hot", answer, [
-    ["lock", name_of],
-    ["held by", (lock) => lock.holders.map(who).join("; ") || "nobody", "who"],
-    ["for", (lock) => (lock.holders.length ? duration(lock.holders[0].since_ms * 1e6) : ""), "number"],
-    ["waiting", (lock) => count(lock.waiters), "number"],
-    ["", bar, "wide-only"],
-    ["longest wait", (lock) => duration(longest(lock) * 1e6), "number wide-only"],
-    ["expected wait", (lock) => (lock.expected_wait_ns ? duration(lock.expected_wait_ns) : ""), "number wide-only"],
-    ["contention", (lock) => element("span", { text: lock.rising ? "rising" : "", className: "suspect" }), "wide-only"],
-  ], rows, "Nobody waits.");
-  by_id("deadlocks").replaceChildren(...deadlocks.map((cycle) => element("p", {
-    text: "Deadlock: " + cycle.map((edge) =>
-      `session ${edge.session_id} waits for ${edge.waits_for} (${edge.namespace_name ?? edge.namespace}:${edge.key}, ${duration(edge.waited_ms * 1e6)})`).join("; "),
-  })));
-}
-
-function show_holders(answer) {
-  const rows = answer.locks.flatMap((lock) => lock.holders.map((holder) => ({ ...holder, lock })));
-  rows.sort((a, b) => b.since_ms - a.since_ms);
-  listing("holders", answer, [
-    ["lock", (row) => name_of(row.lock)],
-    ["holder", who, "who"],
-    ["mode", (row) => row.lock.mode, "wide-only"],
-    ["token", (row) => row.token, "number wide-only"],
-    ["held for", (row) => (row.may_be_older ? "at least " : "") + duration(row.since_ms * 1e6), "number"],
-    ["ends in", (row) => (row.remaining_ms === undefined ? "no clock" : duration(row.remaining_ms * 1e6)), "number"],
-  ], rows.slice(0, 50), is_filtered() ? "No such lock is held." : "Nothing is held.");
 }
 
 // A section that the node has something to say about is shown; returns whether it has.
@@ -271,58 +162,6 @@ function show_cluster(answer, { nodes = [] }) {
   ], nodes, "No node is known.");
 }
 
-function show_holds(answer) {
-  const { holds = [], gaps = [], tai_offset_ns } = answer;
-  const middle = (time) => (time.earliest_ns + (time.latest_ns ?? time.earliest_ns)) / 2;
-  const date = (tai_ns) => {
-    if (!tai_ns) return "";
-    const when = new Date((tai_ns - tai_offset_ns) / 1e6);
-    return new Date(when - when.getTimezoneOffset() * 60e3).toISOString().replace("T", " ").slice(0, -1);
-  };
-  const hold_row = (hold) => {
-    const exact = hold.ended?.latest_ns && !["unknown", "moved"].includes(hold.state);
-    const length = hold.ended && Math.max(0, (exact ? middle(hold.ended) : hold.ended.earliest_ns) - middle(hold.began));
-    return {
-      at: middle(hold.began), from: (hold.may_be_older ? "by " : "") + date(middle(hold.began)), lock: name_of(hold),
-      what: who(hold) + (hold.reason ? `, ${hold.reason.replaceAll("_", " ")}` : "") + (hold.cause ? `: ${hold.cause}` : "") +
-        (hold.successor ? `; the lock went to ${hold.successor}` : "") + (hold.count > 1 ? `, ${count(hold.count)} short holds` : "") +
-        (hold.nodes?.length > 1 ? `, moved from node ${hold.nodes.join(" to ")}` : ""),
-      length: hold.ended && (exact && !hold.may_be_older ? "" : "at least ") + duration(length),
-      waited: hold.may_be_older ? "?" : hold.waited_us ? duration(hold.waited_us * 1e3) : "no", token: hold.token, state: hold.state,
-    };
-  };
-  const gap_row = (gap) => ({
-    at: gap.earliest_ns ?? gap.latest_ns, from: date(gap.earliest_ns), state: "gap",
-    what: element("span", { text: `Until ${date(gap.latest_ns) || "now"}: ${gap.text}`, className: "gap" }),
-  });
-  listing("history", answer, [
-    ["from", (row) => row.from], ["lock", (row) => row.lock], ["holder", (row) => row.what, "who"],
-    ["token", (row) => row.token, "number wide-only"], ["waited", (row) => row.waited, "number wide-only"],
-    ["held for", (row) => row.length, "number wide-only"],
-    ["end", (row) => element("span", { text: row.state, className: row.state }), "number"],
-  ], [...holds.map(hold_row), ...gaps.map(gap_row)].sort((a, b) => b.at - a.at), "Nobody held such a lock then.");
-}
-
-function search_query() {
-  const query = new URLSearchParams({ q: by_id("word").value });
-  if (by_id("namespace").value) query.set("namespace", by_id("namespace").value);
-  const at = by_id("at").value;
-  if (at) { // the whole minute, if no seconds are given
-    query.set("from", Date.parse(at));
-    query.set("to", Date.parse(at) + (at.length > 16 ? 1000 : 60000));
-  }
-  return query.toString();
-}
-
-async function refresh_search(state) {
-  const query = search_query();
-  const found = await ask(`api/search?${query}`);
-  if (query !== search_query() || (!found && is_filtered())) return;
-  show_holders(found?.error ? { ...found, locks: [] } : found?.locks ?? state.locks);
-  show_clients(found?.clients ?? state.clients);
-  if (found) show_holds(found.history ?? found);
-}
-
 function show_clients(answer) {
   if (!unhide("clients", answer)) return;
   listing("clients", answer, [
@@ -342,7 +181,7 @@ function show_clients(answer) {
       [name, (row) => row.detectors && (row.detectors[name]?.toFixed(2) ?? "learning"), "number"]),
   ], answer.clients, "No client has a session.");
   const findings = answer.clients.flatMap((row) => row.findings ?? []);
-  by_id("findings").replaceChildren(...findings.map((each) => element("li", {
+  update(by_id("findings"), findings.map((each) => element("li", {
     text: `${each.suspect ? "suspect: " : ""}${each.text}`, className: each.suspect ? "suspect" : "",
   })));
 }
@@ -369,9 +208,57 @@ function show_prediction(answer) {
   plain_table(by_id("predict"), rows, "Nothing was done.");
 }
 
+let shown_query = null; // of the rows that are shown
+
+// A word such as 0:deploy may be a name, or a lock as lists print it.
+async function search(view) {
+  const found = await ask(`api/search?${search_query(view)}`);
+  const [, namespace, q] = view.q.match(/^([^:]+):(.+)$/s) ?? [];
+  if (!q || view.namespace || !found?.locks || found.locks.locks?.length || found.history.holds?.length) return found;
+  const as_printed = await ask(`api/search?${search_query({ ...view, namespace, q })}`);
+  return as_printed?.error ? found : as_printed;
+}
+
+function show_found(found, view, state) {
+  const part = (name) => (found.error ? found : found[name] ?? state[name]);
+  if (view.lock) show_lock(part("locks"), view);
+  show_holders(part("locks"), Boolean(view.q || view.namespace));
+  show_history(part("history"));
+  show_clients(view.lock ? undefined : found.clients ?? state.clients);
+}
+
+async function refresh_search(state) {
+  const view = current_view();
+  if (view.lock) view.namespace ||= "0";
+  const address = location.hash;
+  const found = await search(view);
+  if (address !== location.hash) return;
+  if (found) shown_query = search_query(view);
+  const is_plain = !(view.q || view.lock || view.namespace);
+  if (found) show_found(found, view, state);
+  else if (shown_query !== search_query(view)) show_found({ error: "The node is busy with other searches. The page asks again." }, view, state);
+  if (!found && is_plain) show_holders(state.locks, false);
+}
+
+let silence;
+function note_silence() {
+  clearTimeout(silence);
+  by_id("silence").hidden = false;
+  show_badges([["no answer", "LOST"]]);
+}
+
+function expect_answer() {
+  clearTimeout(silence);
+  silence = setTimeout(note_silence, SILENT_AFTER_MS);
+}
+
 async function refresh() {
   try {
+    expect_answer();
     const state = await ask("api/state");
+    expect_answer();
+    by_id("silence").hidden = true;
+    set_text(by_id("silence").querySelector("time"), new Date().toLocaleTimeString());
     show_head(state);
     show_clock(state.clock);
     show_hot(state.waiting);
@@ -381,24 +268,42 @@ async function refresh() {
     show_prediction(state.predict);
     await refresh_search(state);
     await refresh_history();
-    by_id("silence").hidden = true;
-    by_id("silence").querySelector("time").textContent = new Date().toLocaleTimeString();
+    clearTimeout(silence);
   } catch (trouble) {
     console.warn(trouble);
-    by_id("silence").hidden = false;
+    note_silence();
   }
 }
 
 let wake = () => {};
+function choose_sections() {
+  const { lock, namespace, at } = current_view();
+  by_id("lock").hidden = !lock;
+  for (const section of document.querySelectorAll(".all-locks")) section.hidden = Boolean(lock);
+  by_id("back").href = address_of({ namespace, at });
+}
+
 function follow_link() {
-  by_id("word").value = new URLSearchParams(location.hash.slice(1)).get("q") ?? "";
+  const view = current_view();
+  by_id("word").value = view.q;
+  by_id("namespace").value = view.namespace;
+  by_id("at").value = from_utc(view.at);
+  choose_sections();
+  if (view.lock) {
+    show_lock({ error: "The node has not answered yet." }, view);
+    by_id("lock-name").focus();
+  }
   wake();
 }
+
 by_id("more").addEventListener("toggle", () => clock_plot.draw(samples));
 addEventListener("hashchange", follow_link);
 by_id("search").addEventListener("submit", (event) => event.preventDefault());
-by_id("search").addEventListener("input", () => {
-  history.replaceState(null, "", `${location.href.split("#")[0]}#${new URLSearchParams({ q: by_id("word").value })}`);
+by_id("search").addEventListener("input", (event) => {
+  const lock = event.target.id === "word" ? "" : current_view().lock;
+  const view = { q: by_id("word").value, lock, namespace: by_id("namespace").value, at: to_utc(by_id("at").value) };
+  history.replaceState(null, "", address_of(view));
+  choose_sections();
   setTimeout(wake, 250);
 });
 follow_link();
