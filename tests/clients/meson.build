@@ -65,6 +65,8 @@ test('many_waits', python, args: scale + ['waits'], depends: scale_c, env: clien
 # Meson lets malloc fill all memory. A node would then stall on the large list that it only reserves for a hand-over.
 test('scale', python, args: scale, depends: scale_c, env: client_environment + {'MALLOC_PERTURB_': '0'}, suite: 'scale',
   kwargs: alone, timeout: 1800)
+test('recovery', python, args: [files('recovery_test.py'), driftlockd, driftlock_exe], depends: scale_c,
+  env: client_environment + {'MALLOC_PERTURB_': '0'}, suite: 'scale', kwargs: alone, timeout: 1800)
 actors = [executable('actor_c', 'actor/actor.c', dependencies: libdriftlock_dep),
           executable('restless', 'actor/restless.c', dependencies: libdriftlock_dep)]
 test('first_hour', python, args: [files('first_hour_test.py'), driftlockd, driftlock_exe], depends: actors,

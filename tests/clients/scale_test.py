@@ -4,7 +4,8 @@ usage: WORK=DIR SCALE_C=PROGRAM [WAITS=N] [CLIENTS="c go python"] scale_test.py 
 
 The programs in scale/ take `hold COUNT` or `wait COUNT`. The first takes the locks, and answers each line of input with
 `held N`. The second waits COUNT times for one lock, takes a free one after a line of input, and ends with `in order N`.
-After `hold COUNT`, the C program takes a prefix for its locks' names, and a term in nanoseconds.
+After `hold COUNT`, the C program takes a prefix for its locks' names, and a term in nanoseconds. It also takes
+`read COUNT`, for shared holds of one lock, and `keep COUNT`, which leaves kept locks and ends.
 """
 import contextlib
 import os
