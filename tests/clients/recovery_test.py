@@ -6,14 +6,16 @@ usage: SCALE_C=PROGRAM [COUNT=10000] recovery_test.py DRIFTLOCKD DRIFTLOCK [rest
 
 import os
 import time
+import urllib.request
 
-from harness import until
+from harness import metric, until
 from netns import Talker
 from service import Service, processor_seconds, run_cases
 
 COUNT = int(os.environ.get("COUNT", "10000"))
 KINDS = os.environ.get("KINDS", "hold read wait keep").split()
 WAITS_OF_A_PROGRAM = 10_000
+READERS_MAX = 65_535
 TERM_S = 5
 
 
@@ -32,8 +34,9 @@ def held_by(holder):
 def await_claims(service: Service, count):
     def claims():
         time.sleep(0.1)
-        return sum(status["holders"] + status["waiters"] for status in (
-            service.site(number).ask("status") for number in service.nodes))
+        pages = [urllib.request.urlopen(f"http://127.0.0.{number}:9478/metrics").read().decode()
+                 for number in service.nodes]
+        return sum(metric(page, "driftlock_holders") + metric(page, "driftlock_waiters") for page in pages)
     until(lambda: f"{claims()} of {count} holds and waits", lambda: claims() == count, 300)
 
 
@@ -81,10 +84,11 @@ def measure(service: Service, is_cluster, kind, count):
 def compare(is_cluster):
     for kind in KINDS:
         spent_s = []
-        for count in COUNT, 10 * COUNT:
+        few = min(COUNT, READERS_MAX // 10) if kind == "read" else COUNT
+        for count in few, 10 * few:
             with Service() as service:
                 spent_s.append(measure(service, is_cluster, kind, count))
-        print(f"{kind}: {spent_s[0]:.2f} s, and {spent_s[1]:.2f} s for ten times as many: "
+        print(f"{kind}: {spent_s[0]:.2f} s for {few}, and {spent_s[1]:.2f} s for ten times as many: "
               f"{spent_s[1] / spent_s[0]:.1f} times as much", flush=True)
 
 
