@@ -44,7 +44,8 @@ def fill(service: Service, kind, count):
     """Returns the programs that hold locks, with their counts, and the programs that wait."""
     holders, waiters = {program(service, "hold", 100, "healthy"): 100}, []
     if kind == "wait":
-        service.client(",".join(f"127.0.0.{number}" for number in service.nodes)).lock("job", wait=30)
+        client = service.client(",".join(f"127.0.0.{number}" for number in service.nodes))
+        service.enter_context(client.lock("job", wait=30))
         each = min(count, WAITS_OF_A_PROGRAM)
         waiters = [program(service, kind, each) for _ in range(count // each)]
     elif kind == "keep":

@@ -47,6 +47,9 @@ LockModel::LockModel(const KeyHistory& history) {
     if (operation.op == HistoryOp::kAcquire && operation.outcome == Outcome::kOther) {
       passing_.push_back({operation.called_ns, operation.client, operation.take_over});
     }
+    if (operation.op == HistoryOp::kAcquire && operation.cancelled &&
+        operation.permits == kAllPermits)
+      cancelled_writes_.push_back(operation);
     if (operation.group) groups_.push_back(operation);
     if (operation.op == HistoryOp::kConvert && unanswered) {
       upgrades_.push_back(operation.called_ns);
@@ -128,6 +131,14 @@ std::vector<LockState> LockModel::step(const LockState& state, const HistoryOper
   return {};
 }
 
+bool LockModel::may_be_exclusive(const HistoryOperation& read) const {
+  return read.permits != kAllPermits &&
+         std::ranges::any_of(cancelled_writes_, [&](const HistoryOperation& write) {
+           return write.client == read.client && write.called_ns < read.returned_ns &&
+                  write.returned_ns > read.called_ns;
+         });
+}
+
 bool LockModel::blocked(const LockState& state, const HistoryOperation& operation,
                         const Place& place) const {
   if (place.others_pending || used(state) + operation.permits > operation.size) return true;
@@ -169,6 +180,9 @@ std::vector<LockState> LockModel::acquire(const LockState& state, const HistoryO
   const bool rises = operation.granted > state.newest_token && next_token(state, operation.granted);
   if (!rises && !was_lost_sight_of(operation)) return {};
   std::vector<LockState> states = grant(after, fresh, operation.size, place);
+  if (may_be_exclusive(operation))
+    states.append_range(
+        grant(after, {fresh.token, fresh.client, kAllPermits, 1}, operation.size, place));
   if (!operation.take_over) return states;
   // Where it could not be taken over it was an acquire like any other. A new owner does not know
   // the client's own hold of before for its session's: that is taken over as well.

@@ -67,6 +67,8 @@ class LockModel {
   // the hold by its ticket alone, and takes it up again. Its token is the lower one, which is what
   // fencing is for.
   [[nodiscard]] bool may_have_returned(std::uint32_t client, const Place& place) const;
+  // Whether the reader may have entered its client's exclusive hold, which was then cancelled.
+  [[nodiscard]] bool may_be_exclusive(const HistoryOperation& read) const;
   [[nodiscard]] bool blocked(const LockState& state, const HistoryOperation& operation,
                              const Place& place) const;
 
@@ -81,7 +83,8 @@ class LockModel {
     bool take_over = false;
   };
   std::vector<Ghost> ghosts_;
-  std::vector<Nanoseconds> upgrades_;     // calls of conversions without an answer
+  std::vector<Nanoseconds> upgrades_;  // calls of conversions without an answer
+  std::vector<HistoryOperation> cancelled_writes_;
   std::vector<HistoryOperation> groups_;  // acquires of this lock with others
   std::vector<Ghost> passing_;            // acquires that came to nothing
   std::vector<Ghost> take_overs_;         // where the lock had several owners; else none

@@ -54,6 +54,19 @@ TEST(Linearizability, OneAfterAnother) {
   EXPECT_TRUE(told.good());
 }
 
+TEST(Linearizability, AReaderIsExclusiveOnlyIfItMayHaveEnteredACancelledWrite) {
+  for (const Nanoseconds read_at_ns : {5, 25}) {
+    Told told;
+    const std::uint64_t write = told.call(0, HistoryOp::kAcquire, 1);
+    if (read_at_ns > 20) told.history.complete(20, write, "cancelled", 0);
+    told.acquired(read_at_ns, read_at_ns + 5, 1, 5, kShared);
+    if (read_at_ns < 20) told.history.complete(20, write, "cancelled", 0);
+    told.history.complete(50, told.call(40, HistoryOp::kAcquire, 2, kShared), "busy", 0);
+    told.released(60, 70, 1, 5);
+    EXPECT_EQ(told.good(), read_at_ns < 20);
+  }
+}
+
 TEST(Linearizability, TwoExclusiveHoldersAtOnceAreNone) {
   Told told;
   told.acquired(0, 10, 1, 5);
