@@ -55,7 +55,8 @@ inline std::string explain_refusal(const wire::Reply& reply) {
     case kWrongOwner:
       return "no single node is known to serve it";
     case kMoving:
-      return "it is on its way to another node, or its holder has not returned since a restart";
+      return "a holder may not have returned yet after a restart or failover, or a lock is moving "
+             "to another node";
     case kBadVersion:
       return "this call needs a newer node";
     case kNotStored:

@@ -12,16 +12,10 @@
 #include <optional>
 #include <utility>
 
+#include "src/base/after_uptime.hpp"
 #include "src/clock/snapshot.hpp"
 
 namespace driftlock {
-
-// Advances the reading `then` by `passed_ns` of uptime, and widens it for drift.
-[[nodiscard]] inline Interval after_uptime(const Interval& then, Nanoseconds passed_ns) {
-  const Nanoseconds drift_ns = passed_ns / 1000;
-  return {saturating_add(then.earliest, passed_ns - drift_ns),
-          saturating_add(then.latest, passed_ns + drift_ns)};
-}
 
 class PublishedSteps {
  public:

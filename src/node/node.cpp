@@ -54,13 +54,15 @@ Nanoseconds longest_unknown_lease(const Options::Lease& lease) {
 Error lack_of_memory(const Options& options, const TableMemory& memory) {
   constexpr unsigned kMebibyteBits = 20;
   const Options::Limits& limits = options.limits;
-  return Error{formatted(
-      "there is not enough memory: the tables alone need at least {} MiB, and this process can get "
-      "{} MiB in all. Lower limits.locks_max ({}), limits.claims_max ({}), limits.sessions_max "
-      "({}), limits.kept_max ({}) or port.lcores ({})",
-      memory.wanted_bytes() >> kMebibyteBits, memory.available_bytes() >> kMebibyteBits,
-      limits.locks_max, limits.claims_max, limits.sessions_max, limits.kept_max,
-      options.port.lcores)};
+  return Error{
+      formatted("there is not enough memory: this process can get {1} MiB. The tables need at "
+                "least {0} MiB of "
+                "that, and its libraries and threads need more. Lower limits.locks_max ({2}), "
+                "limits.claims_max ({3}), "
+                "limits.sessions_max ({4}), limits.kept_max ({5}) or port.lcores ({6})",
+                memory.wanted_bytes() >> kMebibyteBits, memory.available_bytes() >> kMebibyteBits,
+                limits.locks_max, limits.claims_max, limits.sessions_max, limits.kept_max,
+                options.port.lcores)};
 }
 
 // Nothing suggests a loss of state after an ordinary reboot.
@@ -112,6 +114,10 @@ Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited)
     if (const Status opened = node->open_parts(); !opened.ok()) return opened.error();
   } catch (const std::bad_alloc&) {
     return lack_of_memory(options, node->memory_);
+  } catch (const std::system_error& error) {
+    if (error.code() != std::errc::resource_unavailable_try_again) throw;
+    return Error{"a thread does not start. Either the number of processes is limited, or " +
+                 lack_of_memory(options, node->memory_).message};
   }
   return node;
 }

@@ -210,7 +210,8 @@ def slow_leader_is_taken_back(cell):
 
 
 def agent_replaces_a_killed_leader(cell):
-    cell.use_own_process("env", f"DRIFTLOCK_AGENT={cell.service.folder}/agent/socket")
+    # In the test's session, the agent would take another cell's orphan for this program's.
+    cell.use_own_process("setsid", "env", f"DRIFTLOCK_AGENT={cell.service.folder}/agent/socket")
     cell.open(term=0 if cell.worker.client in OTHER_SYSTEMS else LONG)
     cell.lead(step=0, grace=0 if cell.worker.client in OTHER_SYSTEMS else LONG)
     cell.journal.add(cell.who, "killed")

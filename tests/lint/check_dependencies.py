@@ -56,6 +56,7 @@ PURE_SYMBOLS = re.compile(
     r"l?l?(?:round|rint)[fl]?|trunc[fl]?|fmod[fl]?|hypot[fl]?|erfc?[fl]?|[lt]gamma(?:_r)?[fl]?|"
     r"a?(?:sin|cos|tan)h?[fl]?|atan2[fl]?|sincos[fl]?|nearbyint[fl]?|frexp[fl]?|ldexp[fl]?|cbrt[fl]?|"
     r"isnan|isinf|fmax|__popcountdi2|"  # the last is the compiler's own, without -mpopcnt
+    r"__(?:extend[bh]fsf|gttf|unordtf)2|__dynamic_cast|toupper|"  # std::format's
     r"crypto_generichash\w*|crypto_shorthash\w*|crypto_verify_\w+|sodium_mem\w+|sodium_increment|"
     r"sodium_(?:bin2hex|hex2bin|bin2base64|base642bin|base64_encoded_len)|"
     r"crypto_aead_chacha20poly1305_ietf_\w+|crypto_scalarmult\w*|"

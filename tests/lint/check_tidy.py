@@ -40,6 +40,7 @@ ENTRY_POINT = re.compile(rb"(?<=int )(main|LLVMFuzzerTestOneInput)(?=\()")
 XXHASH_ASSERTS = "-DXXH_DEBUGLEVEL=1"  # xxHash's assertions tell the analyzer that a null input has no bytes
 # The analyzer assumes that no function of a system header frees memory; libbpf's do.
 LIBBPF_FREES = "--no-system-header-prefix=bpf/libbpf.h"
+ALLOWS_EMBED = "-Wno-c23-extensions"
 SKIPPED = 77
 
 
@@ -73,7 +74,7 @@ def flags_of(command):
     """The compiler's arguments, without those that name the file or its target, or that tune GCC."""
     words = [word for word in shlex.split(command.partition(" -MD ")[0]) if not word.startswith("--param=")]
     first = next(i for i, word in enumerate(words) if word.startswith("-"))
-    return [*words[first:], XXHASH_ASSERTS, LIBBPF_FREES, gcc_library()]
+    return [*words[first:], XXHASH_ASSERTS, LIBBPF_FREES, ALLOWS_EMBED, gcc_library()]
 
 
 def groups_of(paths, key):
@@ -100,7 +101,8 @@ def run_joined(tidy, top, build, commands, more):
     flags = [flag for command in dict.fromkeys(commands.values()) for flag in flags_of(command)]
     if len(paths) == 1:
         return [run_tidy(tidy, build, paths[0], flags, more)]
-    flags += [f"-iquote{folder}" for folder in dict.fromkeys(path.parent for path in paths)]
+    folders = dict.fromkeys(path.parent for path in paths)
+    flags += [f"{option}{folder}" for folder in folders for option in ("-iquote", "--embed-dir=")]
     with tempfile.NamedTemporaryFile(suffix=".cpp", buffering=0) as joined:
         joined.write(b"".join(ENTRY_POINT.sub(b"entry_%d" % i, path.read_bytes()) for i, path in enumerate(paths)))
         done = subprocess.run([tidy, f"--config-file={top / '.clang-tidy'}", "--quiet", *more, joined.name, "--",

@@ -379,7 +379,7 @@ Result<LockClaims> Client::who(std::string_view key) {
   if (!completion.ok()) return completion.error();
   if (completion->reply.status != wire::Status::kOk) {
     return Error{options_.node_name + " does not say who has " + printable(key) + ": " +
-                 wire::to_string(completion->reply.status)};
+                 client::explain_refusal(completion->reply)};
   }
   return claims_with_value(key, *completion);
 }

@@ -41,7 +41,8 @@ Status Client::ask_owners(client::Operation operation,
   // If an owner is silent, its slots may get another. Then all are asked again.
   for (Nanoseconds patience_ns = kSecond;; patience_ns *= 2) {
     const Nanoseconds left_ns = deadline - clock_->local_ns();
-    operation.patience_ns = std::max(std::min(patience_ns, left_ns), kMillisecond);
+    if (left_ns / 2 < patience_ns) patience_ns = left_ns;  // the last try is no short one
+    operation.patience_ns = std::max(patience_ns, kMillisecond);
     const Result<std::vector<Completion>> pages = ask_all(operation);
     const bool may_pass =
         !pages.ok() || (!pages->empty() && pages->back().reply.status == wire::Status::kMoving);

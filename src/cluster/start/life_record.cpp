@@ -89,7 +89,7 @@ Error damaged_record() {
   return Error{
       "is damaged. It holds the epoch, without which fencing tokens could fall. Replace its "
       "content "
-      "by `epoch N horizon_tai_ns 0 doubted 1`, with N above every epoch used so far"};
+      "by `epoch N horizon_tai_ns 0 doubted 1`, with N above the highest token divided by 2^40"};
 }
 
 }  // namespace

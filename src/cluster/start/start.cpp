@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "src/base/after_uptime.hpp"
 #include "src/base/mark.hpp"
-#include "src/clock/published_steps.hpp"
 #include "src/cluster/single/single_node.hpp"
 
 namespace driftlock::cluster {

@@ -280,8 +280,9 @@ int watch_command(const WatchSettings& settings, const Report& report) {
     const auto first = connection.client->next_change(settings.key, 0, {});
     if (!first.ok()) return fail_question(report, first.error());
     const bool is_unknown = first->reply.status == wire::Status::kNotReady;
-    const Result<LockClaims> claims = is_unknown ? Error{client::explain_refusal(first->reply)}
-                                                 : connection.client->who(settings.key);
+    const Result<LockClaims> claims =
+        is_unknown ? Error{"unknown: " + client::explain_refusal(first->reply)}
+                   : connection.client->who(settings.key);
     if (!claims.ok() && !is_unknown) return fail_question(report, claims.error());
     show(claims);
     return claims.ok() ? kExitOk : kExitUnreachable;

@@ -27,16 +27,18 @@ ReclaimWindow::ReclaimWindow(std::uint32_t map_version, const Epochs& epochs,
   std::ranges::sort(sorted, {}, [](const RosterEntry* entry) { return kByClient(entry->lease); });
   for (const RosterEntry* entry : sorted) {
     const auto session = static_cast<std::uint32_t>(sessions_.size());
-    sessions_.push_back({entry->lease.client_id, entry->lease.client_life, entry->lease.until_ns});
+    sessions_.push_back({entry->lease.client_id, entry->lease.client_life, entry->lease.until_ns,
+                         entry->namespaces});
     if (entry->lease.any_lock && entry->namespaces.empty())
       busy_[kAllNamespaces].push_back(session);
-    for (const std::uint16_t space : entry->namespaces) busy_[space].push_back(session);
+    for (const std::uint16_t space : entry->namespaces) {
+      if (entry->lease.any_lock) busy_[space].push_back(session);
+    }
     for (const LockPrint lock : entry->locks) {
       if (epochs[slot_of(lock)] != 0) holds_.push_back({place_of(lock), session});
     }
     const bool has_hold = !holds_.empty() && holds_.back().session == session;
-    if (has_hold || entry->lease.any_lock || !entry->namespaces.empty())
-      holders_.push_back(session);
+    if (has_hold || entry->lease.any_lock) holders_.push_back(session);
   }
   std::ranges::sort(holds_, {}, &Hold::place);
   const auto end_of = [this](std::uint32_t each) { return sessions_[each].until_ns; };
@@ -58,31 +60,34 @@ void ReclaimWindow::take(const ReclaimsComplete& word) {
   drop_returned(holders_);
 }
 
-bool ReclaimWindow::keeps_namespace(std::uint16_t namespace_id, Nanoseconds earliest_ns) const {
+bool ReclaimWindow::keeps(LockPrint lock, std::uint16_t namespace_id,
+                          Nanoseconds earliest_ns) const {
   for (const std::uint32_t space : {kAllNamespaces, std::uint32_t{namespace_id}}) {
     const auto busy = busy_.find(space);
     if (busy != busy_.end() && last_end(busy->second) >= earliest_ns) return true;
   }
-  return false;
+  return is_held(place_of(lock), place_of(lock), earliest_ns);
 }
 
-bool ReclaimWindow::keeps_listed(std::uint16_t slot, Nanoseconds earliest_ns) const {
-  return is_held(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
-}
-
-bool ReclaimWindow::keeps(LockPrint lock, std::uint16_t namespace_id,
-                          Nanoseconds earliest_ns) const {
-  return keeps_namespace(namespace_id, earliest_ns) ||
-         is_held(place_of(lock), place_of(lock), earliest_ns);
-}
-
-bool ReclaimWindow::keeps_any(std::uint16_t slot, std::uint16_t namespace_id,
-                              Nanoseconds earliest_ns) const {
-  return keeps_namespace(namespace_id, earliest_ns) || keeps_listed(slot, earliest_ns);
+// Peers do not tell the namespaces of listed locks. Then only the rights of the key limit them.
+bool ReclaimWindow::concerns(const LockInterest& question, const Keyring& keyring,
+                             Nanoseconds earliest_ns) const {
+  return std::ranges::any_of(holders_, [&](std::uint32_t index) {
+    const Awaited& each = sessions_[index];
+    if (each.until_ns < earliest_ns ||
+        question.client_id.value_or(each.client_id) != each.client_id)
+      return false;
+    if (!question.namespace_id) return true;
+    if (!each.namespaces.empty())
+      return std::ranges::contains(each.namespaces, *question.namespace_id);
+    return keyring.find(each.client_id) == nullptr ||
+           keyring.allows(each.client_id, *question.namespace_id, Access::kRead);
+  });
 }
 
 bool ReclaimWindow::reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const {
-  return any_lock_until() >= earliest_ns || keeps_listed(slot, earliest_ns);
+  return any_lock_until() >= earliest_ns ||
+         is_held(place_of(slot), place_of(slot) | (~std::uint32_t{0} >> kSlotBits), earliest_ns);
 }
 
 Nanoseconds ReclaimWindow::any_lock_until() const {

@@ -11,11 +11,13 @@
 #include <map>
 #include <memory>
 #include <memory_resource>
+#include <optional>
 #include <span>
 #include <vector>
 
 #include "src/lock/engine_options.hpp"
 #include "src/lock/failover/roster_news.hpp"
+#include "src/wire/keyring.hpp"
 
 namespace driftlock {
 
@@ -25,6 +27,12 @@ struct ReclaimsComplete {
   std::uint64_t client_id = 0;
   std::uint64_t client_life = 0;
   std::uint32_t map_version = 0;
+};
+
+// The locks that a list is about. An unset field selects all.
+struct LockInterest {
+  std::optional<std::uint16_t> namespace_id{};
+  std::optional<std::uint64_t> client_id{};  // of their holder
 };
 
 class ReclaimWindow {
@@ -42,9 +50,9 @@ class ReclaimWindow {
   // Whether a session that is awaited may hold the lock, or any in the slot.
   [[nodiscard]] bool keeps(LockPrint lock, std::uint16_t namespace_id,
                            Nanoseconds earliest_ns) const;
-  // A listed lock counts for every namespace, because its print does not show its own.
-  [[nodiscard]] bool keeps_any(std::uint16_t slot, std::uint16_t namespace_id,
-                               Nanoseconds earliest_ns) const;
+  // Whether a session is awaited that may hold a lock which the question is about.
+  [[nodiscard]] bool concerns(const LockInterest& question, const Keyring& keyring,
+                              Nanoseconds earliest_ns) const;
   [[nodiscard]] bool reserves_slot(std::uint16_t slot, Nanoseconds earliest_ns) const;
   // Until then, a whole namespace is awaited.
   [[nodiscard]] Nanoseconds any_lock_until() const;
@@ -57,13 +65,12 @@ class ReclaimWindow {
     std::uint64_t client_id = 0;
     std::uint64_t client_life = 0;
     Nanoseconds until_ns = kLongAgo;
+    std::vector<std::uint16_t> namespaces{};  // none: not known
   };
   struct Hold {
     std::uint32_t place = 0;  // the lock's print, with its slot in the highest bits
     std::uint32_t session = 0;
   };
-  [[nodiscard]] bool keeps_namespace(std::uint16_t namespace_id, Nanoseconds earliest_ns) const;
-  [[nodiscard]] bool keeps_listed(std::uint16_t slot, Nanoseconds earliest_ns) const;
   [[nodiscard]] bool is_held(std::uint32_t first, std::uint32_t last,
                              Nanoseconds earliest_ns) const;
   [[nodiscard]] Nanoseconds last_end(const std::vector<std::uint32_t>& sessions) const {

@@ -267,13 +267,14 @@ SessionNews Roster::describe(std::uint32_t index) const {
     if (news.lock_count == kListedLocksMax || ++claims > kListedLocksMax) {
       news.lease.any_lock = true;
       news.lock_count = 0;
-      for (const std::uint16_t space : std::span(line.spaces).first(line.count))
-        static_cast<void>(news.add_namespace(space));
-      list_namespaces(news);
     } else if (std::ranges::find(asked, lock) == asked.end()) {
       news.locks[news.lock_count++] = lock;
     }
   }
+  if (line.scope != Scope::kNames) return news;
+  for (const std::uint16_t space : std::span(line.spaces).first(line.count))
+    static_cast<void>(news.add_namespace(space));
+  list_namespaces(news);
   return news;
 }
 

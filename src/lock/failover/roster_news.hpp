@@ -37,7 +37,8 @@ struct ListedLease {
 struct RosterEntry {
   ListedLease lease;
   std::vector<LockPrint> locks;
-  std::vector<std::uint16_t> namespaces{};  // with `any_lock`; none: all
+  std::vector<std::uint16_t>
+      namespaces{};  // of its locks; none: all. Peers get them with `any_lock`
 
   [[nodiscard]] bool empty() const { return !lease.any_lock && locks.empty(); }
 };

@@ -46,16 +46,22 @@ bool SlotOwnership::is_settled(const ClockReading& now, std::uint16_t slot) cons
   return window != nullptr && !window->reserves_slot(slot, steady_earliest(now));
 }
 
-bool SlotOwnership::awaits_holders(const ClockReading& now, std::uint16_t namespace_id) const {
-  if (now.state == ClockState::kLost) return false;
-  for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
-    const SlotDuty& duty = duty_of_slot(slot);
-    if (duty.state != DutyState::kServed || !has_unknown_holders(now, duty)) continue;
+std::bitset<kSlotCount> SlotOwnership::awaited_slots(const ClockReading& now,
+                                                     const LockInterest& question) const {
+  std::bitset<kSlotCount> slots;
+  const ReclaimWindow* asked = nullptr;
+  bool concerns = true;
+  for (std::uint16_t slot = 0; slot < kSlotCount && now.state != ClockState::kLost; ++slot) {
+    if (duty_of_slot(slot).state != DutyState::kServed ||
+        !has_unknown_holders(now, duty_of_slot(slot)))
+      continue;
     const ReclaimWindow* window = window_of(slot);
-    if (window == nullptr || window->keeps_any(slot, namespace_id, steady_earliest(now)))
-      return true;
+    if (std::exchange(asked, window) != window)
+      concerns =
+          window == nullptr || window->concerns(question, ledger_.keyring, steady_earliest(now));
+    slots[slot] = concerns;
   }
-  return false;
+  return slots;
 }
 
 bool SlotOwnership::serves_slot(const LockKey& name, const ClockReading& now,

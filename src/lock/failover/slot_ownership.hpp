@@ -127,8 +127,12 @@ class SlotOwnership {
   [[nodiscard]] bool knows_holders(const ClockReading& now, std::uint16_t slot) const {
     return duty_of_slot(slot).state == DutyState::kServed && is_settled(now, slot);
   }
-  // Whether a lock of the namespace, in any served slot, may still be reclaimed.
-  [[nodiscard]] bool awaits_holders(const ClockReading& now, std::uint16_t namespace_id) const;
+  // The served slots in which such a lock may still be reclaimed. None without a clock.
+  [[nodiscard]] std::bitset<kSlotCount> awaited_slots(const ClockReading& now,
+                                                      const LockInterest& question) const;
+  [[nodiscard]] bool serves(const ClockReading& now, std::uint16_t slot) const {
+    return duty_of_slot(slot).state == DutyState::kServed && may_grant(now) == wire::Status::kOk;
+  }
   // Whether the kept locks of any slot are still to be loaded.
   [[nodiscard]] bool awaits_kept() const { return awaits_kept_; }
   // The checks that do not depend on a slot.

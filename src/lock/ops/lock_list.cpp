@@ -45,7 +45,8 @@ void write_lock_list(const Ledger& ledger, const SlotOwnership& ownership, const
                      const wire::ListRequest& request, std::span<wire::More> more,
                      wire::ListReply& reply) {
   if (const Duties* const duties = ownership.duties()) reply.map_version = duties->version;
-  if (ownership.awaits_kept() || ownership.awaits_holders(now, request.namespace_id)) {
+  if (ownership.awaits_kept() ||
+      ownership.awaited_slots(now, {.namespace_id = std::uint16_t{request.namespace_id}}).any()) {
     reply.status = wire::Status::kMoving;
     return;
   }

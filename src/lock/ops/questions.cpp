@@ -90,6 +90,12 @@ void Questions::write_page(std::uint32_t session, const wire::Request& request,
       if (authority_.ownership.duties() != nullptr)
         reply.map_version = authority_.ownership.duties()->version;
       if (more.empty()) break;
+      if (authority_.ownership
+              .awaited_slots(now, {.client_id = ledger_.sessions.at(session).client_id})
+              .any()) {
+        reply.status = Status::kMoving;
+        return;
+      }
       return write_held_page(ledger_, authority_.ownership, session,
                              wire::as<wire::HeldRequest>(request), more,
                              wire::as<wire::HeldReply>(reply));

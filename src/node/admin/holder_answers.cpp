@@ -33,15 +33,18 @@ std::size_t locks_wanted(const json& question) {
 class KnownSlots final : public EngineTask {
  public:
   KnownSlots(const Lcores& lcores, const LockFilter& filter)
-      : namespace_id_(filter.namespace_id.value_or(0)), key_(key_of_name(filter.key)) {
+      : namespace_id_(filter.namespace_id), key_(key_of_name(filter.key)) {
     for (const auto& lcore : lcores) lcore->shard->ask(*this);
   }
 
   [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    const SlotOwnership& ownership = engine.ownership();
+    const SlotBits awaited = ownership.awaited_slots(now, {.namespace_id = namespace_id_});
     for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
-      if (engine.ownership().knows_holders(now, slot)) slots_.set(slot);
+      if (ownership.knows_holders(now, slot) || (ownership.serves(now, slot) && !awaited[slot]))
+        slots_.set(slot);
     }
-    const LockKey name{namespace_id_,
+    const LockKey name{namespace_id_.value_or(0),
                        {reinterpret_cast<const std::uint8_t*>(key_.data()), key_.size()}};
     if (!key_.empty() && engine.ownership().may_grant(now, name) == wire::Status::kOk)
       slots_.set(slot_of(name));
@@ -50,7 +53,7 @@ class KnownSlots final : public EngineTask {
   [[nodiscard]] const SlotBits& slots() const { return slots_; }
 
  private:
-  const std::uint16_t namespace_id_;
+  const std::optional<std::uint16_t> namespace_id_;
   const std::string key_;
   SlotBits slots_;
 };

@@ -69,7 +69,10 @@ Result<cluster::LifeRecord> read_life_record(const std::string& path) {
 }
 
 Error explain(cluster::StartRefusal refusal, const std::string& directory) {
-  if (refusal == cluster::StartRefusal::kEpochsUsedUp) return Error{"the epochs are used up"};
+  if (refusal == cluster::StartRefusal::kEpochsUsedUp)
+    return Error{
+        "the epochs are used up: the epoch in the state directory's file `life` must be below "
+        "8388608"};
   return Error{directory +
                " is empty, but this node has stored kept locks or keys there. Mount its volume, or "
                "restore a backup. To go on with those locks free and revoked keys valid, create "

@@ -23,7 +23,8 @@ def text_of(browser, selector):
 
 
 def shows(browser, selector, *parts):
-    until(lambda: (parts, text_of(browser, selector)), lambda: all(part in text_of(browser, selector) for part in parts))
+    until(lambda: (parts, text_of(browser, selector)),
+          lambda: all(part in text_of(browser, selector) for part in parts))
 
 
 def open_page(service: Service, address=""):

@@ -169,8 +169,9 @@ def case_a_key_without_the_right_is_refused(service):
             assert ended.returncode == code and cause in ended.stderr, ended
     assert before == (operator.ask("key", "list", key="monitor"), operator.ask("namespace", key="monitor"))
     assert operator.slots() == {1: 1024} and not (service.folder / "added").exists()
-    for question in ["status"], ["holders"], ["clients"], ["cluster"], ["clock"], ["predict"]:
+    for question in ["status"], ["clients"], ["cluster"], ["clock"], ["predict"]:
         assert [operator.call(*question, key=key).returncode for key in ("monitor", "program")] == [0, 1], question
+    assert [operator.call("holders", key=key).returncode for key in ("monitor", "program")] == [0, 0]
     assert operator.call("run", "job", "--", "true", key="monitor").returncode == 125
     service.nodes[1].wait_for("event=operator_refused .*key program .*from 10.79.0.100")
     service.nodes[1].wait_for("event=looked .*key monitor")

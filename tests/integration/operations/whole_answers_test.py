@@ -34,9 +34,12 @@ def case_no_question_calls_an_unknown_lock_free(service: Service) -> None:
             continue
         raise AssertionError(answer)
     assert service.client().query("another").holders == 0
-    for words in ("list", "members/"), ("value", "members/1"):
+    for words in ("list", "members/"), ("value", "members/1"), ("holders", "--mine"):
         code, said = service.command(1, "--timeout", "500ms", *words)
         assert code != 0 and "free" not in said, said
+    assert service.ask(1, "-n", "7", "list")["locks"] == []
+    assert "incomplete" not in service.ask(1, "-n", "7", "holders") and "incomplete" in service.ask(1, "holders")
+    assert "unknown" in service.command(1, "watch", "members/1", "--once")[1]
     holder.send_signal(signal.SIGKILL)
 
 

@@ -20,8 +20,11 @@ def main():
             with site.daemon("--set", f"limits.{name}={value}", prefix=LIMITED) as node:
                 assert node.wait() == 1, node.output
                 node.wait_for(re.escape(f"limits.{name} ({value})"))
-                needed, allowed = re.search(r"need at least (\d+) MiB.* can get (\d+) MiB", node.output).groups()
+                allowed, needed = re.search(r"can get (\d+) MiB.* need at least (\d+) MiB", node.output).groups()
                 assert int(allowed) == ALLOWED_MIB and int(needed) > ALLOWED_MIB // 2, node.output
+        with site.daemon(prefix=("prlimit", f"--as={ALLOWED_MIB << 20}", f"--stack={ALLOWED_MIB << 18}")) as node:
+            assert node.wait() == 1, node.output
+            node.wait_for("a thread does not start.*not enough memory")
         with site.daemon(prefix=LIMITED) as node:
             node.wait_for("ready:")
             site.call("run", "job", "--", "true")

@@ -32,8 +32,8 @@ CLUSTER_MUTATIONS = [
         ("src/cluster/records/slot_map.cpp", "given_.emplace_back(owner, ++last_);",
          "given_.emplace_back(owner, MUTANT ? last_ : ++last_);")]),
     ("serves-past-its-lease", "an owner serves on past the end of its ownership lease", [
-        (TENURE, "return may ? lease_.end() : kLongAgo;",
-         "return may ? saturating_add(lease_.end(), MUTANT ? options_.ownership_ns : 0) : kLongAgo;")]),
+        (TENURE, "may_serve() ? lease_.end() : kLongAgo;",
+         "may_serve() ? saturating_add(lease_.end(), MUTANT ? options_.ownership_ns : 0) : kLongAgo;")]),
     ("promises-carry-for-ever", "promises of peers carry without the coordinator's word", [
         (LEASE, "Nanoseconds OwnershipLease::grace_ends() const {",
          "Nanoseconds OwnershipLease::grace_ends() const {\n  if (MUTANT) return kNever;")]),

@@ -263,7 +263,7 @@ TEST_F(SingleNodeTest, AfterAnyNumberOfCrashesOnlyTheNamespacesOfSilentClientsWa
     start();
     EXPECT_EQ(try_as_another("0"), Status::kNotReady);
     EXPECT_EQ(try_as_another("free", 5), Status::kOk);
-    run(crash * 100 * kMillisecond);
+    run(100 * kMillisecond * crash);
   }
   Client between = open();
   Request request = acquire_request(between, "taken in between");

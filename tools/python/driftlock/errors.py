@@ -21,7 +21,7 @@ _MEANINGS = {
     Status.NOT_READY: "the node has restarted, and leases from before may still run",
     Status.QUOTA: "the share of this client, or of the namespace, is used up",
     Status.WRONG_OWNER: "no node of the cluster is known to serve it now",
-    Status.MOVING: "it is on its way to another node, or its holder has not returned since a restart",
+    Status.MOVING: "a holder may not have returned yet after a restart or failover, or a lock is moving to another node",
 }
 
 
