@@ -8,6 +8,7 @@
 
 #include "src/base/printable.hpp"
 #include "src/client/blocking/answer_pages.hpp"
+#include "src/client/refusal.hpp"
 
 namespace driftlock {
 namespace {
