@@ -111,6 +111,7 @@ Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited)
     return Error{"libcurl, GnuTLS or libmicrohttpd does not start"};
   std::unique_ptr<Node> node(new Node(options, std::move(edited)));
   try {
+    start_background_log();
     if (const Status opened = node->open_parts(); !opened.ok()) return opened.error();
   } catch (const std::bad_alloc&) {
     return lack_of_memory(options, node->memory_);

@@ -148,6 +148,10 @@ bool set_log_level(const std::string& level) {
   return true;
 }
 
+void start_background_log() {
+  static_cast<void>(background());
+}
+
 void log_in_background() {
   static_cast<void>(background());
   is_in_background = true;

@@ -28,6 +28,8 @@ void start_log(const Options::Log& options);
 // For a thread that has deadlines: from now on its lines are only queued, so a stalled reader of
 // the log cannot block it. A full queue drops its oldest lines, and later lines say how many.
 void log_in_background();
+// Starts the thread that writes such lines. Call it first, where a failure can be reported.
+void start_background_log();
 
 void log_line(LogLevel level, std::string_view message, std::span<const LogField> fields);
 inline void log_line(LogLevel level, std::string_view message,
