@@ -161,6 +161,7 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   evidence_ = system_.evidence();
   evidence_.basis = ErrorBasis::kAssumed;
   told_error_.update(state.max_error_ns, host_.monotonic_ns(), state.steering_ppb);
+  correction_.update(state, host_.boot_time().middle());
   // If the kernel no longer reports synchronization, the keeper has given up.
   was_synchronized_ = was_synchronized_ || state.synchronized;
   const bool given_up =
@@ -179,11 +180,11 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   // A written error may widen the bound, but not narrow it: ntpd-rs writes only its root delay.
   if (told_error_.told() && told_error_.written_ns() > options_.unstated_error_ns)
     return with_told_error(sample.value());
-  sample->max_error_ns = error.value();
-  sample->estimated_error_ns = error.value() / 3;
+  sample->max_error_ns = error.value() + correction_.size_ns();
+  sample->estimated_error_ns = sample->max_error_ns / 3;
   evidence_ = {to_string(keeper_), "",
-               "error of a clock whose keeper states none (clock.unstated_error_ns)", error.value(),
-               ""};
+               "error of a clock whose keeper states none (clock.unstated_error_ns)",
+               sample->max_error_ns, ""};
   evidence_.basis = ErrorBasis::kAssumed;
   return sample;
 }

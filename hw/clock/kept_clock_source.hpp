@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "hw/clock/keeper_correction.hpp"
 #include "hw/clock/keeper_search.hpp"
 #include "hw/clock/steady_rate.hpp"
 #include "hw/clock/system_clock_source.hpp"
@@ -69,6 +70,7 @@ class KeptClockSource final : public ClockSource {
   SteadyRate rate_;
   std::int64_t slewed_after_sync_ns_ = 0;  // ptp4l's time of that Sync
   ToldError told_error_;
+  KeeperCorrection correction_;
   bool was_synchronized_ = false;  // according to the kernel
   ClockEvidence evidence_;
   std::string trouble_;  // of the latest search

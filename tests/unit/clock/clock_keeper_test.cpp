@@ -169,6 +169,63 @@ TEST(SilentKeeper, TheKernelsStateAloneDoesNotIdentifyTimesyncdBeforeAWrite) {
   EXPECT_FALSE(silent_keeper_may_copy_phc(either, growing, true));
 }
 
+// A machine whose only daemon is systemd-timesyncd, which a test plays.
+struct TimesyncdHost final : TimeHost {
+  Nanoseconds read(clockid_t clock) override {
+    const bool is_set = clock == CLOCK_REALTIME || clock == CLOCK_TAI;
+    return now_ns + (is_set ? 1'800'000'000 * kSecond + stepped_ns : 0);
+  }
+  std::uint64_t ticks() override { return static_cast<std::uint64_t>(now_ns); }
+  double ns_per_tick() override { return 1.0; }
+  Result<KernelClockState> kernel_state() override { return state; }
+  std::unique_ptr<Ptp4lLink> ptp4l(const PmcOptions& /*options*/) override { return nullptr; }
+  std::unique_ptr<ChronyLink> chronyd(const ChronyAddress& /*address*/) override {
+    return std::make_unique<NoChronyd>();
+  }
+  Status reach_ntpd(const NtpdOptions& /*options*/) override { return Error{"no ntpd"}; }
+
+  // The next poll, after 32 s. Returns the error that the source then states.
+  Nanoseconds correct(KeptClockSource& source, Nanoseconds slew_ns, Nanoseconds step_ns = 0) {
+    now_ns += 32 * kSecond;
+    state.max_error_ns += 16 * kMillisecond;
+    state.slewing_ns = 0;
+    (void)source.sample();
+    state = {.synchronized = true, .tai_offset_s = 37, .slewing_ns = slew_ns, .uses_pll = true};
+    stepped_ns += step_ns;
+    return source.sample().value().max_error_ns;
+  }
+
+  struct NoChronyd final : ChronyLink {
+    Result<ChronyTracking> tracking(Nanoseconds /*timeout_ns*/) override { return Error{"silent"}; }
+    Result<std::vector<ChronyUpstream>> upstreams(Nanoseconds /*timeout_ns*/) override {
+      return Error{"silent"};
+    }
+    std::vector<ClockUpstream> statistics(std::span<const ChronyUpstream> /*upstreams*/,
+                                          Nanoseconds /*timeout_ns*/) override {
+      return {};
+    }
+    [[nodiscard]] std::string name() const override { return "chronyd"; }
+  };
+
+  Nanoseconds now_ns = kSecond;
+  Nanoseconds stepped_ns = 0;
+  KernelClockState state{.max_error_ns = 16 * kSecond};
+};
+
+TEST(SilentKeeper, ACorrectionMayBeTheErrorOfADelayedExchange) {
+  KeptClockOptions options;
+  options.proc = "/no/such/table";
+  options.ignores_ptp4l = true;
+  TimesyncdHost host;
+  KeptClockSource source(options, host);
+  const Nanoseconds assumed_ns = options.unstated_error_ns;
+  EXPECT_EQ(host.correct(source, 0, 2 * kSecond), assumed_ns) << "the first one sets the clock";
+  EXPECT_EQ(host.correct(source, 300 * kMillisecond), assumed_ns + 300 * kMillisecond);
+  EXPECT_EQ(host.correct(source, 0), assumed_ns);
+  EXPECT_EQ(host.correct(source, 0, -500 * kMillisecond), assumed_ns + 500 * kMillisecond);
+  EXPECT_EQ(host.correct(source, 0, 3600 * kSecond), assumed_ns) << "no exchange takes so long";
+}
+
 // The kernel slews 400 ms with time constant 1: an eighth each second, counted as done beforehand.
 TEST(SystemClock, WhatTheKernelHasStillToSlewIsPutRight) {
   KernelClockState state{true, 0, 1'000, 0.0, 37, 0, 0};
