@@ -78,6 +78,7 @@ def check_contents(root):
                  "/lib/systemd/system/driftlock-ptp4l@.service",
                  "/lib/systemd/system/driftlock-phc2sys@.service", "/lib/systemd/system/driftlock-agent.service",
                  "/lib/systemd/system/driftlock-probe@.service", "/usr/lib/sysusers.d/driftlock.conf",
+                 "/lib/udev/rules.d/60-driftlockd.rules",
                  "/usr/lib/tmpfiles.d/driftlockd.conf", "/etc/driftlock/driftlockd.toml",
                  "/usr/share/driftlock/monitoring/driftlock-rules.yml", "/etc/driftlock/client.toml", "/usr/share/man/man8/driftlockd.8.gz",
                  "/usr/share/man/man1/driftlock.1.gz", "/usr/share/man/man3/libdriftlock.3.gz",

@@ -10,6 +10,7 @@ foreach unit : ['driftlockd', 'driftlock-agent', 'driftlock-etcd', 'driftlock-pr
 endforeach
 install_data('driftlock.sysusers', rename: 'driftlock.conf', install_dir: 'lib/sysusers.d', kwargs: service)
 install_data('driftlock.tmpfiles', rename: 'driftlockd.conf', install_dir: 'lib/tmpfiles.d', kwargs: service)
+install_data('driftlock.udev', rename: '60-driftlockd.rules', install_dir: 'lib/udev/rules.d', kwargs: service)
 install_data('driftlock.bash-completion', rename: 'driftlock',
   install_dir: get_option('datadir') / 'bash-completion/completions', kwargs: service)
 install_data('etc/client.toml', 'etc/driftlockd.toml', '../../hw/linuxptp/kernel-af-xdp.conf',

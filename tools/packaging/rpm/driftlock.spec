@@ -106,6 +106,7 @@ systemd-tmpfiles --create driftlockd.conf
 %{_prefix}/lib/systemd/system/driftlock*.service
 %{_prefix}/lib/sysusers.d/driftlock.conf
 %{_prefix}/lib/tmpfiles.d/driftlockd.conf
+%{_prefix}/lib/udev/rules.d/60-driftlockd.rules
 %{_datadir}/driftlock
 %{_datadir}/bash-completion/completions/driftlock
 %{_mandir}/man1/driftlock*.1*
