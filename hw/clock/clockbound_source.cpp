@@ -87,10 +87,10 @@ Result<ClockBound> parse_clockbound(Bytes segment) {
   }
   const auto version = value_at<std::uint16_t>(segment, 12);
   constexpr std::uint16_t kVersion2 = 2;
-  // The range of layout versions that it is compatible with.
-  constexpr std::uint16_t kVersion3 = 3 << 8 | 3;
+  // Since layout 3 the two bytes are the oldest and the newest layout whose readers can read it.
+  const bool fits_layout_3 = version >> 8 <= 3 && 3 <= (version & 0xFF);
   const std::size_t wanted = version == kVersion2 ? kLayout2Bytes : kLayout3Bytes;
-  if (version != kVersion2 && version != kVersion3) {
+  if (version != kVersion2 && !fits_layout_3) {
     return Error{"has layout " + std::to_string(version & 0xFF) + "; 2 and 3 are understood"};
   }
   if (segment.size() < wanted) return Error{"is cut off"};

@@ -98,6 +98,9 @@ TEST(ClockBound, RefusesOtherFilesAndLayouts) {
   const auto other = parse_clockbound(header(104, 4 << 8 | 4, 2).all());
   ASSERT_FALSE(other.ok());
   EXPECT_NE(other.error().message.find("layout 4"), std::string::npos);
+  EXPECT_TRUE(
+      parse_clockbound(header(104, 3 << 8 | 5, 2).put(56, std::uint64_t{1} << 32).all()).ok())
+      << "layout 5 says that a reader of layout 3 can read it";
   auto cut_off = layout_2(100, 1).all();
   cut_off.pop_back();
   EXPECT_FALSE(parse_clockbound(cut_off).ok());
