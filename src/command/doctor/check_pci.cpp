@@ -7,6 +7,7 @@
 #include "hw/os/socket_address.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
+#include "src/node/config/nic_needs.hpp"
 #include "src/node/config/port_device.hpp"
 
 namespace driftlock::doctor {
@@ -59,10 +60,13 @@ void check_bifurcated(const Site& site, const std::string& address, Findings& fi
         closed_to_service(site, address, "infiniband_verbs", "KERNELS==\"" + address + "\""));
   }
   if (!kernel_has_address(host_addresses(site.options.port.address).at(0))) {
-    findings.push_back({kPciCheck, Level::kWarning,
-                        "the node takes all traffic of " + address + " from the kernel, PTP too",
-                        "to share the port, give its interface port.address: the node then takes "
-                        "its UDP ports alone"});
+    findings.push_back(
+        {kPciCheck,
+         Level::kWarning,
+         "the node takes all traffic of " + address + " from the kernel, PTP too",
+         "to share the port, give its interface port.address: the node then takes "
+         "its UDP ports alone",
+         {"# add " + site.options.port.address + " to the kernel's interface of that port"}});
   }
 }
 
@@ -94,6 +98,26 @@ void check_vfio(const Site& site, const std::string& address, Findings& findings
   }
 }
 
+Finding without_kernel_driver(const std::string& address) {
+  return {kPciCheck,
+          Level::kError,
+          address + " is a ConnectX, which DPDK drives only beside the kernel's driver mlx5_core",
+          kNoStart,
+          {"modprobe mlx5_core", "driverctl set-override " + quoted(address) + " mlx5_core"},
+          true};
+}
+
+void check_firmware(const std::string& address, Findings& findings) {
+  const std::string file = missing_firmware(address);
+  if (file.empty()) return;
+  findings.push_back({kPciCheck,
+                      Level::kError,
+                      address + " needs the firmware file " + file,
+                      kNoStart,
+                      {"# install the distribution's package with that file: firmware-misc-nonfree "
+                       "on Debian 12, linux-firmware on Ubuntu and RHEL"}});
+}
+
 }  // namespace
 
 Findings check_pci(const Site& site) {
@@ -106,9 +130,12 @@ Findings check_pci(const Site& site) {
           {kPciCheck, Level::kError, "there is no PCI device " + address, kNoStart, {"lspci -D"}});
     } else if (driver.starts_with("mlx")) {
       check_bifurcated(site, address, findings);
-    } else if (driver.find("uio") == std::string::npos) {
+    } else if (needs_kernel_driver(address)) {
+      findings.push_back(without_kernel_driver(address));
+    } else if (!driver.contains("uio")) {
       check_vfio(site, address, findings);
     }
+    check_firmware(address, findings);
     if (findings.size() == before)
       findings.push_back({kPciCheck, Level::kGood, address + " is ready for DPDK", ""});
   }

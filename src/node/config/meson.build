@@ -1,6 +1,7 @@
 node_options_lib = static_library('driftlock_node_options',
   'clock_options.cpp',
   'namespace_rules.cpp',
+  'nic_needs.cpp',
   'option_reader.cpp',
   'option_table.cpp',
   'option_text.cpp',

@@ -8,6 +8,7 @@
 #include "bpf/port_steering.hpp"
 #include "hw/os/interface.hpp"
 #include "hw/os/socket_address.hpp"
+#include "src/node/config/nic_needs.hpp"
 #include "src/node/config/port_device.hpp"
 
 namespace driftlock {
@@ -34,11 +35,12 @@ Status check_pci(const std::string& address) {
   if (access(pci_path(address).c_str(), F_OK) != 0)
     return Error{"there is no PCI device " + address + "; `lspci -D` lists them"};
   const std::string driver = pci_driver(address);
-  if (driver.starts_with("mlx") || driver.find("uio") != std::string::npos) return done();
-  if (driver != "vfio-pci") {
-    return Error{address + " is bound to " + (driver.empty() ? "no driver" : driver) +
-                 ", not to vfio-pci; `driftlock setup` binds it"};
-  }
+  if (driver.starts_with("mlx")) return done();
+  const std::string bound = address + " is bound to " + (driver.empty() ? "no driver" : driver);
+  if (needs_kernel_driver(address))
+    return Error{bound + ", but DPDK needs its kernel driver; `driftlock setup` binds it"};
+  if (driver.contains("uio")) return done();
+  if (driver != "vfio-pci") return Error{bound + ", not to vfio-pci; `driftlock setup` binds it"};
   for (const std::string& name : {std::string("vfio"), pci_iommu_group(address)}) {
     const std::string path = "/dev/vfio/" + name;
     // Without an IOMMU a group has another name.

@@ -225,6 +225,31 @@ def check_two_sockets(host):
     host.configure()
 
 
+PCI_CARD = """mount -t tmpfs none /sys/bus; mkdir -p /sys/bus/pci/devices/0000:af:00.0; cd /sys/bus/pci/devices/*
+    echo {vendor} >vendor; echo {device} >device; ln -s ../{driver} driver; ln -s ../7 iommu_group
+    mkdir -p /lib/firmware; mount -t tmpfs none /lib/firmware; mkdir -p /lib/firmware/intel/ice/ddp
+    for file in {firmware}; do touch /lib/firmware/intel/ice/ddp/$file; done; exec "$@" """
+
+
+def check_particular_nics(host):
+    """A stand-in for /sys has one card."""
+    def card(vendor, device, driver="vfio-pci", firmware=""):
+        script = PCI_CARD.format(vendor=vendor, device=device, driver=driver, firmware=firmware)
+        host.before = ["unshare", "--mount", "sh", "-ec", script, "sh"]
+        return " ".join(finding["what"] for finding in host.findings("pci"))
+
+    host.configure('[port]\nkind = "dpdk"\ndevice = "0000:af:00.0"\naddress = "10.99.4.9"')
+    for driver in ("vfio-pci", "uio_pci_generic"):
+        assert "ready" not in card("0x15b3", "0x101d", driver)
+        assert host.finds("pci", "error", "is a ConnectX")["mend"][-1].endswith(" mlx5_core")
+    assert "is a ConnectX" not in card("0x15b3", "0x101d", "mlx5_core")
+    assert "ice/ddp/ice.pkg" in card("0x8086", "0x159b")
+    assert "firmware" not in card("0x8086", "0x159b", firmware="ice.pkg.xz")
+    assert "firmware" not in card("0x8086", "0x1889"), "a virtual function loads none"
+    host.before = []
+    host.configure()
+
+
 def check_etcd(program, folder):
     """An etcd that is healthy, one without a majority, and none."""
     def finds(level, part):
@@ -257,6 +282,7 @@ def main():
         check_ports(host)
         check_polling(host)
         check_two_sockets(host)
+        check_particular_nics(host)
         check_etcd(program, pathlib.Path(name))
         whole = host.call("doctor", as_json=False)
         assert "errors," in whole.stdout and whole.returncode in (0, 1, 2), whole
