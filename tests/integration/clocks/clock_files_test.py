@@ -246,6 +246,25 @@ class Report(Case):
         self.assertTrue(clock["good_enough"])
         self.assertFalse(self.report(logs.eventful_ptp4l(), "--lease-ms", "0.01")["good_enough"])
 
+    def test_the_advised_lease_is_good_enough(self) -> None:
+        rows = [logs.ptp4l(k, x) for k, x in enumerate(VALUES)]
+        after_hours = [logs.ptp4l(k + 3 * 3600, x) for k, x in enumerate(VALUES)]
+        for lines in (rows, rows + after_hours, [*rows, logs.ptp4l(200, 2e9, state=0), *after_hours]):
+            lease_ms = self.report(lines)["shortest_lease_ns"] / 1e6
+            self.assertTrue(self.report(lines, "--lease-ms", str(lease_ms * 1.01))["good_enough"])
+            self.assertFalse(self.report(lines, "--lease-ms", str(lease_ms * 0.99))["good_enough"])
+        self.assertIn("in a gap of 2.94 h", self.report(rows + after_hours)["reasons"][1])
+
+    def test_a_slow_clock_keeps_its_rate_beside_a_fast_one(self) -> None:
+        slow = [f"{2 * k},{x}" for k, x in enumerate(VALUES)]
+        joined = [row for k, each in enumerate(slow)
+                  for row in (f"{each},", *(f"{2 * k + part / 8},,{part}" for part in range(1, 16)))]
+        alone = self.report(["time,slow_offset_ns", *slow])
+        beside = self.report(["time,slow_offset_ns,fast_offset_ns", *joined], "--column", "slow_offset_ns")
+        for field in ("interval_s", "gaps", "values"):
+            self.assertEqual(beside["read"][field], alone["read"][field], field)
+        self.assertEqual(beside["stability"], alone["stability"])
+
     def test_a_lost_lock_counts_and_a_skipped_start_does_not(self) -> None:
         rows = [logs.ptp4l(k, x) for k, x in enumerate(VALUES)]
         self.assertFalse(self.report([*rows, logs.ptp4l(200, 2e9, state=0)])["good_enough"])

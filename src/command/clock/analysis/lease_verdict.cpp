@@ -74,16 +74,45 @@ LeaseVerdict judge_oscillator(const Assessment& clock, double lease_ns) {
   return verdict;
 }
 
-// Without a reference nothing measures the error. It is taken to grow as a node's bound would.
-void judge_outages(LeaseVerdict& verdict, const ClockRecord& record, double lease_ns) {
+// While nothing measures the error, it is taken to grow as a node's bound would.
+double growth_ns(double span_s) {
+  return span_s * ClockModelOptions().worst_case_drift_ppb;
+}
+
+double longest_silence_s(const ClockRecord& record) {
+  return std::max(record.longest_gap_s, record.silent_at_end_s);
+}
+
+double longest_outage_s(const ClockRecord& record) {
   const std::vector<Reading>& readings = record.readings;
   double longest_s = 0.0;
   for (std::size_t k = 1; k < readings.size(); ++k) {
     if (readings[k].unreferenced)
       longest_s = std::max(longest_s, readings[k].time_s - readings[k - 1].time_s);
   }
-  if (longest_s > 0.0) {
-    const double grown_ns = longest_s * ClockModelOptions().worst_case_drift_ppb;
+  return longest_s;
+}
+
+// With any lease from this length on, the verdict is "good enough", unless the clock was lost.
+double shortest_lease_ns(const ClockRecord& record, double error_ns) {
+  const double unmeasured_s = std::max(longest_silence_s(record), longest_outage_s(record));
+  return kLeasePerError * std::fmax(error_ns + growth_ns(unmeasured_s), record.unlocked_ns);
+}
+
+std::string suited_leases(const ClockRecord& record, const LeaseVerdict& verdict) {
+  if (record.ends_unreferenced || record.times_lost != 0) return ".";
+  const std::string leases =
+      "suits leases of " + time_text(verdict.shortest_lease_ns) + " and longer.";
+  if (verdict.shortest_lease_ns <= kLeasePerError * verdict.error_ns) return ", which " + leases;
+  if (verdict.shortest_lease_ns <= kLeasePerError * record.unlocked_ns)
+    return ". With its loss of lock, it " + leases;
+  const double unmeasured_s = std::max(longest_silence_s(record), longest_outage_s(record));
+  return ". With the drift in a gap of " + time_text(unmeasured_s * 1e9) + ", it " + leases;
+}
+
+void judge_outages(LeaseVerdict& verdict, const ClockRecord& record, double lease_ns) {
+  if (const double longest_s = longest_outage_s(record); longest_s > 0.0) {
+    const double grown_ns = growth_ns(longest_s);
     if ((verdict.error_ns + grown_ns) * kLeasePerError > lease_ns) verdict.good = false;
     verdict.reasons.push_back(
         "It lost its master or server for up to " + time_text(longest_s * 1e9) +
@@ -93,7 +122,7 @@ void judge_outages(LeaseVerdict& verdict, const ClockRecord& record, double leas
   verdict.good = false;
   verdict.reasons.insert(verdict.reasons.begin(),
                          "It lost its master or server after " +
-                             moment_text(readings.back().time_s, record.calendar) +
+                             moment_text(record.readings.back().time_s, record.calendar) +
                              " and has none at the end. All figures are of the time before.");
 }
 
@@ -118,9 +147,8 @@ std::string unobserved(const ClockRecord& record, double error_ns, double lease_
       std::find_if(readings.rbegin(), readings.rend(), differs) - readings.rbegin());
   if (2 * stuck > readings.size() && !has_any(record, &Reading::bound_ns))
     return "The last " + counted(stuck, "value") + " are equal: the measurement may have stopped.";
-  const double gap_s = std::max(record.longest_gap_s,
-                                static_cast<double>(record.missing_at_end) * record.interval_s);
-  const double grown_ns = gap_s * ClockModelOptions().worst_case_drift_ppb;
+  const double gap_s = longest_silence_s(record);
+  const double grown_ns = growth_ns(gap_s);
   if ((error_ns + grown_ns) * kLeasePerError <= lease_ns) return "";
   return "It has no value for " + time_text(gap_s * 1e9) +
          ". In that time a node's bound would grow by " + time_text(grown_ns) +
@@ -187,11 +215,11 @@ LeaseVerdict judge_for_leases(const Assessment& clock, double lease_ns) {
                           : "offset and path delay; the reference's own error is not in the file";
   LeaseVerdict verdict;
   verdict.error_ns = *largest;
-  verdict.shortest_lease_ns = kLeasePerError * *largest;
-  verdict.good = verdict.shortest_lease_ns <= lease_ns;
+  verdict.shortest_lease_ns = shortest_lease_ns(record, *largest);
+  verdict.good = kLeasePerError * *largest <= lease_ns;
   verdict.reasons.push_back("Its error is at most " + time_text(*largest) + " (" +
-                            (stated ? "the recorded bound" : basis) + "), which suits leases of " +
-                            time_text(verdict.shortest_lease_ns) + " and longer.");
+                            (stated ? "the recorded bound" : basis) + ")" +
+                            suited_leases(record, verdict));
   verdict.reasons.push_back("It is limited by " +
                             limited_by(clock, worst, *largest, quantile(errors, 0.95)) + ".");
   judge_outages(verdict, record, lease_ns);

@@ -96,7 +96,9 @@ void spread_equal_times(ClockRecord& record) {
 }
 
 // The mean of the usual steps, since single ones are rounded; a round number if it is near one.
-double usual_interval(const Readings& readings) {
+// A row without a value may belong to a faster clock of the same table.
+double usual_interval(Readings readings) {
+  std::erase_if(readings, [](const Reading& each) { return std::isnan(each.value); });
   const std::vector<double> steps = forward_steps(readings);
   const double middle = median(steps);
   double sum = 0.0;
@@ -165,7 +167,7 @@ void drop_missing(ClockRecord& record) {
     restarts = restarts || readings[k].restarts;
     unreferenced = unreferenced || readings[k].unreferenced;
     if (std::isnan(readings[k].value)) continue;
-    record.missing_at_end = readings.size() - 1 - k;
+    record.silent_at_end_s = readings.back().time_s - readings[k].time_s;
     readings[kept] = readings[k];
     readings[kept].unreferenced = std::exchange(unreferenced, false);
     readings[kept++].restarts = std::exchange(restarts, false);
