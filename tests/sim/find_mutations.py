@@ -30,8 +30,9 @@ OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "fallback-unread": "--faults node-crash,client-pause,disk-stall --often 6",
     "namespaces-unlisted": "--confine",
     "former-roster-not-carried": "--faults node-crash,client-pause --often 10",
-} | dict.fromkeys(("later-trace-ignored", "stale-trace-confirms", "copy-unnoticed", "unknown-past-not-waited-out",
-                   "snapshot-unsuspected"), "--faults client-pause --often 3 --lose-state")
+    "horizon-unread": "--faults node-crash,client-pause --often 6",
+    "fallback-end-ignored": "--faults node-crash,client-pause,disk-stall --often 6",
+} | dict.fromkeys(("later-trace-ignored", "unknown-past-not-waited-out"), "--faults client-pause --often 3 --lose-state")
 OF_ONE_NODE |= {name: "--run" for name, _, _ in JOB_MUTATIONS}
 USUAL_SEARCH = "--nodes 3"
 SEEDS_MAX = 3000

@@ -275,6 +275,10 @@ SEARCHES = {
 
 # The simulator seldom or never meets these. Each makes the named unit test fail, built against the mutant.
 UNIT_TESTS = {
+    "stale-trace-confirms": "StartTest.*",
+    "copy-unnoticed": "StartTest.*",
+    "owed-wait-unrecorded": "StartTest.*",
+    "snapshot-unsuspected": "StartTest.*",
     "late-errors-believed": "UnsignedErrors.*",
     "long-leases-forgotten": "SingleNodeTest.ALongLease*",
     "yields-before-it-is-stored": "EngineResume.*",

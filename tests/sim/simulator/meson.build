@@ -37,8 +37,8 @@ sim_lib = static_library('driftlock_sim', sim_sources, 'no_mutations.cpp',
 
 # The deliberate bugs of mutations.py: a second simulator, from a changed copy of these folders.
 if get_option('mutants')
-  mutant_folders = ['src/agent', 'src/client/routing', 'src/client/session', 'src/cluster', 'src/gossip', 'src/job',
-    'src/lock', 'tests/sim/simulator']
+  mutant_folders = ['src/agent', 'src/client/blocking', 'src/client/routing', 'src/client/session', 'src/cluster',
+    'src/gossip', 'src/job', 'src/lock', 'tests/sim/simulator']
   mutant_outputs = ['mutant_table.cpp']
   foreach folder : mutant_folders
     mutant_outputs += 'mutant_' + folder.split('/')[-1] + '.cpp'
@@ -55,8 +55,8 @@ if get_option('mutants')
                   'client/client_moving_locks',
                   'cluster/cluster_absence', 'cluster/cluster_hand_over', 'cluster/cluster_parts',
                   'cluster/cluster_standby', 'cluster/cluster_succession', 'cluster/cluster_two_stores',
-                  'cluster/cluster_vouching', 'cluster/single_node', 'cluster/steady_time',
-                  'gossip/clock_ensemble', 'lock/engine_cluster', 'lock/engine_resume']
+                  'cluster/cluster_vouching', 'cluster/single_node', 'cluster/start',
+                  'cluster/steady_time', 'gossip/clock_ensemble', 'lock/engine_cluster', 'lock/engine_resume']
     mutant_tests += files('../../unit' / name + '_test.cpp')
   endforeach
 endif

@@ -75,6 +75,14 @@ MUTATIONS = [
          "      (MUTANT && start.trust == Trust::kUnconfirmed) || start.trust == Trust::kConfirmed ||")]),
     ("fallback-unread", "a start ignores the horizon that was kept in memory", [
         (START, "  if (found.has_ended ||", "  if (MUTANT || found.has_ended ||")]),
+    ("horizon-unread", "a start ignores the horizon in its record", [
+        (START, "  start.leases = {record.horizon, record.owed};",
+         "  if (!MUTANT) start.leases = {record.horizon, record.owed};")]),
+    ("owed-wait-unrecorded", "a second start forgets the wait that the first still owed", [
+        (START, "  next.has_ended = false;", "  next.has_ended = false;\n  if (MUTANT) next.owed = {};")]),
+    ("fallback-end-ignored", "a start finds a fallback horizon, and does not wait for its end", [
+        (START, "    next.owed = std::max(next.owed, *evidence.fallback->end_up - evidence.uptime);",
+         "    if (!MUTANT) next.owed = std::max(next.owed, *evidence.fallback->end_up - evidence.uptime);")]),
     ("former-roster-not-carried", "a second restart forgets the holders that had not returned after the first", [
         (SINGLE, "    sessions.append_range(roster.carried);", "    if (!MUTANT) sessions.append_range(roster.carried);")]),
     ("namespaces-unlisted", "a silent client with many locks delays all namespaces", [
