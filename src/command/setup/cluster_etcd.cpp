@@ -5,6 +5,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <thread>
@@ -133,6 +134,17 @@ class MemberStart {
   EtcdMembership membership_{etcd_};
 };
 
+// A machine may get a new source address after its certificate was issued. The check of that
+// address would keep nobody out, since every node can issue certificates. etcd 3.6 has renamed the
+// flag, and refuses both names together; 3.7 knows only the new one.
+std::string flag_for_any_source() {
+  const bool is_before_3_6 = std::system(
+                                 "env -i PATH=\"$PATH\" ETCD_UNSUPPORTED_ARCH=arm64 etcd --version "
+                                 "2>&1 | grep -q '^etcd Version: 3[.][45][.]'") == 0;
+  return std::string(is_before_3_6 ? "--experimental-" : "--") +
+         "peer-skip-client-san-verification";
+}
+
 // Returns only after a failure. The environment is empty, since ETCD_* may describe another etcd.
 Error become_etcd(const OwnEtcd& etcd, EtcdFlags words) {
   words.insert(
@@ -150,15 +162,12 @@ Error become_etcd(const OwnEtcd& etcd, EtcdFlags words) {
         {side + "client-cert-auth", side + "trusted-ca-file=" + etcd.tls().authorities,
          side + "cert-file=" + etcd.tls().certificate, side + "key-file=" + etcd.tls().key});
   }
+  words.push_back(flag_for_any_source());
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
   std::string on_arm = "ETCD_UNSUPPORTED_ARCH=arm64";  // etcd 3.4 starts on arm64 only with this
-  // A machine may get a new source address after its certificate was issued. The check would keep
-  // nobody out, since every node can issue certificates. etcd 3.6 has renamed the flag, and still
-  // takes this name. An unknown variable, unlike an unknown flag, does not stop etcd.
-  std::string any_source = "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true";
-  const std::array<char*, 3> environment{on_arm.data(), any_source.data(), nullptr};
+  const std::array<char*, 2> environment{on_arm.data(), nullptr};
   execvpe("etcd", arguments.data(), environment.data());
   return errno_error("cannot run etcd, which is in Debian's package etcd-server");
 }

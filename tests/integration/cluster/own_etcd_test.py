@@ -124,6 +124,19 @@ def case_a_founder_that_lost_its_disk_gets_a_new_id(service: Service) -> None:
     settle(machines)
 
 
+def case_each_release_of_etcd_gets_a_flag_that_it_knows(service: Service) -> None:
+    """A stand-in tells its version, and prints its arguments."""
+    [machine] = found(service, 1)
+    machine.kill()
+    for version, prefix in (("3.4.23", "--experimental-"), ("3.5.16", "--experimental-"), ("3.7.0", "--")):
+        script = f'#!/bin/sh\necho "etcd Version: {version}"; echo "$@"\n'
+        machine.run("sh", "-ec", 'rm /run/bin/etcd; printf %s "$0" >/run/bin/etcd; chmod 755 /run/bin/etcd', script)
+        said = machine.run("setpriv", "--reuid=driftlock", "--regid=driftlock", "--init-groups",
+                           "driftlock", "cluster", "etcd")
+        assert [word for word in said.split() if "san-verification" in word] == [
+            prefix + "peer-skip-client-san-verification"], said
+
+
 def case_two_founders_start_late_together(service: Service) -> None:
     made = service.folder / "made"
     run([COMMAND, "cluster", "init", "--in-place", "-o", made, *(f"127.0.0.{number}" for number in range(1, 6))])
