@@ -32,7 +32,8 @@ OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "former-roster-not-carried": "--faults node-crash,client-pause --often 10",
     "horizon-unread": "--faults node-crash,client-pause --often 6",
     "fallback-end-ignored": "--faults node-crash,client-pause,disk-stall --often 6",
-} | dict.fromkeys(("later-trace-ignored", "unknown-past-not-waited-out"), "--faults client-pause --often 3 --lose-state")
+} | dict.fromkeys(("later-trace-ignored", "unknown-past-not-waited-out"),
+                  "--faults client-pause --often 3 --lose-state")
 OF_ONE_NODE |= {name: "--run" for name, _, _ in JOB_MUTATIONS}
 USUAL_SEARCH = "--nodes 3"
 SEEDS_MAX = 3000
