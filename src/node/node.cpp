@@ -111,7 +111,6 @@ Result<std::unique_ptr<Node>> Node::start(const Options& options, Edited edited)
     return Error{"libcurl, GnuTLS or libmicrohttpd does not start"};
   std::unique_ptr<Node> node(new Node(options, std::move(edited)));
   try {
-    start_background_log();
     if (const Status opened = node->open_parts(); !opened.ok()) return opened.error();
   } catch (const std::bad_alloc&) {
     return lack_of_memory(options, node->memory_);
@@ -351,6 +350,7 @@ Status Node::open_probe() {
 
 Status Node::open_doors() {
   drop_unused_capabilities(options_);
+  start_background_log();
   Result<std::unique_ptr<WebServer>> web = WebServer::serve(options_.metrics.address, view());
   if (!web.ok()) return web.error();
   web_ = std::move(web).value();
