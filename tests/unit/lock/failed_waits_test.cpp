@@ -1,4 +1,4 @@
-// What the history learns of waits.
+// The engine reports failed waits to the history.
 #include "engine_fixture.hpp"
 
 namespace driftlock::test {

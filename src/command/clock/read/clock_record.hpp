@@ -89,7 +89,7 @@ struct ClockRecord {
   PhaseStretches stretches_ns;
   // For each grid point, the reading at or before it.
   std::vector<std::vector<std::size_t>> reading_at;
-  double silent_at_end_s = 0.0;  // for so long, rows without a value follow the last reading
+  double silent_at_end_s = 0.0;  // the time from the last value to the last row
   std::size_t gaps = 0;
   double longest_gap_s = 0.0;
 

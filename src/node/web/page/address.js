@@ -1,4 +1,4 @@
-// What the page shows, as it stands in the page's address. So any view can be shared.
+// Reads and writes the current view in the page's address, so that any view can be shared.
 
 /**
  * @typedef {object} View An empty field selects nothing.
