@@ -327,7 +327,7 @@ void ClusterNode::hand_over() {
     if (receiver_.must_forget()) engines_.run_on_all(forget);
     TakeInTask task(receiver_.to_take());
     if (!receiver_.to_take().empty()) lcore_of(receiver_.to_shard()).run(task);
-    if (auto answer = receiver_.answer(task.taken(), member_)) {
+    if (auto answer = receiver_.answer(task.lacking(), member_)) {
       answer->reclaims = engines_.sum(&EngineGauges::reclaims);
       send(answer->to, write(*answer, now_));
     }

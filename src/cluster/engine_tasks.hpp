@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/cluster/records/slot_map.hpp"
 #include "src/datapath/fast_path.hpp"
 #include "src/lock/failover/ownership.hpp"
 
@@ -180,14 +181,17 @@ class TakeInTask final : public EngineTask {
  public:
   explicit TakeInTask(const std::vector<HandedClaim>& holders) : holders_(holders) {}
   [[nodiscard]] bool run(Engine& engine, const ClockReading& /*now*/) override {
-    for (const HandedClaim& holder : holders_) taken_ = taken_ && engine.take_in(holder);
+    for (const HandedClaim& holder : holders_) {
+      if (!engine.take_in(holder)) lacking_.set(slot_of(holder.name()));
+    }
     return true;
   }
-  [[nodiscard]] bool taken() const { return taken_; }
+  // The slots with a holder that did not fit.
+  [[nodiscard]] const SlotSet& lacking() const { return lacking_; }
 
  private:
   const std::vector<HandedClaim>& holders_;
-  bool taken_ = true;
+  SlotSet lacking_;
 };
 
 }  // namespace driftlock::cluster

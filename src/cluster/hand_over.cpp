@@ -177,6 +177,7 @@ void HolderReceiver::received(const TableMessage& message, const Member& member,
     refused_ = told_ = false;
     wanted_ = 0;
     take_.clear();
+    lacking_.reset();
     forget_ = holds_;
   }
   heard_ns_ = now.tai.middle();
@@ -187,11 +188,11 @@ void HolderReceiver::received(const TableMessage& message, const Member& member,
   take_.insert(take_.end(), message.holders.begin(), message.holders.end());
 }
 
-std::optional<TableMessage> HolderReceiver::answer(bool taken, Member& member) {
+std::optional<TableMessage> HolderReceiver::answer(const SlotSet& lacking, Member& member) {
   holds_ = (holds_ && !forget_) || !take_.empty();
-  refused_ = refused_ || !taken;
+  lacking_ |= lacking;
   const bool whole = !refused_ && wanted_ == head_.datagrams;
-  if (!told_) member.view().know_holders(whole ? head_.slots : SlotSet{});
+  if (!told_) member.view().know_holders(whole ? head_.slots & ~lacking_ : SlotSet{});
   told_ = whole;
   take_.clear();
   forget_ = false;

@@ -7,9 +7,9 @@
 // where nobody can use them yet, and says so. Only then the map is swapped, with
 // SlotEntry::handed_over.
 //
-// Invariant: a slot counts as handed over only if its new owner's current incarnation has received
-// everything (StoreView::know_holders). After any failure, its holders are reclaimed by ticket and
-// nothing fresh is granted before their leases are over.
+// Invariant: a slot counts as handed over only if its new owner's current incarnation has taken in
+// all its holders (StoreView::know_holders). Otherwise they are reclaimed by ticket, and nothing
+// fresh is granted in that slot before their leases are over.
 #pragma once
 
 #include <map>
@@ -77,9 +77,9 @@ class HolderReceiver {
   [[nodiscard]] bool must_forget() const { return forget_; }
   [[nodiscard]] const std::vector<HandedClaim>& to_take() const { return take_; }
   [[nodiscard]] std::uint16_t to_shard() const { return head_.to_shard; }  // the receiving lcore
-  // `taken`: the engine holds all of to_take(). Notifies the member when the transfer is complete.
-  // Returns nothing if no answer is due.
-  [[nodiscard]] std::optional<TableMessage> answer(bool taken, Member& member);
+  // `lacking`: the slots in which a holder of to_take() did not fit the engine. Notifies the member
+  // when the transfer is complete. Returns nothing if no answer is due.
+  [[nodiscard]] std::optional<TableMessage> answer(const SlotSet& lacking, Member& member);
 
  private:
   [[nodiscard]] bool is_under_way(const Member& member) const;
@@ -101,6 +101,7 @@ class HolderReceiver {
   bool holds_ = false;  // something was imported
   bool told_ = false;   // the member knows that everything is here
   std::vector<HandedClaim> take_;
+  SlotSet lacking_;
   Nanoseconds heard_ns_ = 0;          // TAI
   std::uint64_t looked_version_ = 0;  // the map version at the last check
 };

@@ -40,6 +40,7 @@ class StoreView {
   void forget_revisions();
   // The engine has every holder in these slots, and in no other slot of another node.
   void know_holders(const SlotSet& slots) { known_holders_ = slots; }
+  [[nodiscard]] bool knows_holders(std::uint16_t slot) const { return known_holders_[slot]; }
 
   [[nodiscard]] const SlotMap& map() const { return map_; }
   // Rises whenever map() changes. Its version may not: a restored coordinator counts anew.

@@ -18,7 +18,7 @@ enum class TableOp : std::uint8_t {
   kBegin = 4,    // the first datagram: which slots
   kHolders = 5,  // some holders
   kTaken = 6,    // `sequence` is the next one wanted; at the end, all holders are stored
-  kRefused = 7,  // the receiver cannot store all holders
+  kRefused = 7,  // the receiver has given the hand-over up
 };
 
 // Two nodes that hand over to each other may use the same incarnation and number. The direction

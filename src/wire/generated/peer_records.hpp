@@ -171,7 +171,7 @@ static_assert(sizeof(RosterAnswer) == 32);
 // Operation 4 begins a hand-over, and is followed by two records with a bit for each slot. Slot 0
 // is the lowest bit of the first byte. Operation 5 is followed by up to 13 HandedHolder records.
 // Operation 6 is an acknowledgement, whose `sequence` names the next datagram wanted. Operation 7
-// refuses the holders, because the receiver has no room for all of them.
+// refuses the hand-over, and the holders then reclaim their locks.
 struct [[gnu::packed, gnu::may_alias]] HandOverHead {
   std::uint8_t op = 0;
   std::array<std::uint8_t, 1> reserved_1{};

@@ -58,7 +58,7 @@ class HandOverTest : public ::testing::Test {
   }
 
   // Until the sender knows how it ended.
-  HandOver run(std::size_t count, double loss, bool takes = true) {
+  HandOver run(std::size_t count, double loss, const SlotSet& lacking = {}) {
     sender_.begin(order_, giver(), now());
     for (; spent_ns_ < kSecond; spent_ns_ += 100 * kMicrosecond) {
       if (const auto ready = sender_.take_ready(now())) {
@@ -74,7 +74,7 @@ class HandOverTest : public ::testing::Test {
       if (receiver_.has_work()) {
         const auto& more = receiver_.to_take();
         taken_.insert(taken_.end(), more.begin(), more.end());
-        const auto answer = receiver_.answer(takes, taker());
+        const auto answer = receiver_.answer(lacking, taker());
         if (answer && carry(*answer, loss)) sender_.received(*answer, now());
       }
       if (const auto end = sender_.take_end(now())) return end->second;
@@ -103,9 +103,16 @@ TEST_F(HandOverTest, WithoutHoldersTheOtherStillLearnsThatThereAreNone) {
   EXPECT_TRUE(taken_.empty());
 }
 
-TEST_F(HandOverTest, WhoSaysNothingOrHasNoRoomLeavesItToTheHolders) {
+TEST_F(HandOverTest, WhoSaysNothingLeavesItToTheHolders) {
   EXPECT_EQ(run(50, 1), HandOver::kByReclaim);
-  EXPECT_EQ(run(50, 0, false), HandOver::kByReclaim);
+}
+
+TEST_F(HandOverTest, AHolderThatDoesNotFitHoldsUpOnlyItsSlot) {
+  SlotSet lacking;
+  lacking.set(order_.slots[3]);
+  EXPECT_EQ(run(50, 0, lacking), HandOver::kWithLocks);
+  for (const std::uint16_t slot : order_.slots)
+    EXPECT_EQ(taker().view().knows_holders(slot), !lacking[slot]) << slot;
 }
 
 // The map of the hand-over before may be on its way: what was taken in for it must not be
@@ -144,7 +151,7 @@ TEST_F(HandOverTest, AnAcknowledgementOfACrossingHandOverIsNoDatagramOfHolders) 
   TableMessage message;
   ASSERT_TRUE(sender.next(message, now()));
   receiver.received(message, taker(), now());
-  ASSERT_EQ(receiver.answer(true, taker())->sequence, 1U);
+  ASSERT_EQ(receiver.answer({}, taker())->sequence, 1U);
   for (const TableOp op : {TableOp::kTaken, TableOp::kRefused}) {
     message.op = op;
     message.sequence = 1;
