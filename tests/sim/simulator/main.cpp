@@ -138,6 +138,10 @@ void print_totals(const SimTotals& totals, double wall_s) {
     std::printf("runs that lose availability without the safeguards too: %llu\n",
                 static_cast<unsigned long long>(totals.harmed_anyway));
   }
+  if (totals.tokens_excused > 0) {
+    std::printf("runs in which a token fell after a lost state and a wrong clock: %llu\n",
+                static_cast<unsigned long long>(totals.tokens_excused));
+  }
   std::printf("faults injected:");
   for (std::size_t i = 0; i < kFaultKinds; ++i) {
     if (totals.injected[i] == 0) continue;

@@ -40,7 +40,7 @@ SimOptions draw_mix(const SimOptions& options) {
   mix.maps_at_open = random.chance(0.2);
   mix.early_stamps = random.chance(0.1);
   mix.loses_state = random.chance(0.1);
-  mix.reboots = random.chance(0.1) && !mix.loses_state;
+  mix.reboots = random.chance(0.1);
   mix.predict = random.chance(0.25) ? PredictionMode::kAct : PredictionMode::kOff;
   if (random.chance(0.01)) {
     mix.clients = 100;

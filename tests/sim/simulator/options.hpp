@@ -117,7 +117,7 @@ struct SimOptions {
   // Nodes reboot, and the first node's clock is then wrong by up to a day, and does not know it.
   bool reboots = false;
   // A few times, all disks and the coordinator are emptied or rolled back together. All bounds of
-  // the nodes' clocks are true.
+  // the nodes' clocks are true, except with `reboots`.
   bool loses_state = false;
   bool advances = false;      // locks are granted in advance, to anyone who takes that
   bool resumes = false;       // most programs may resume their locks
@@ -140,15 +140,16 @@ struct SimTotals {
   std::uint64_t grants = 0;
   std::uint64_t datagrams = 0;
   std::uint64_t sessions_lost = 0;
-  std::uint64_t histories = 0;      // of locks, looked at for linearizability
-  std::uint64_t undecided = 0;      // of these, given up
-  std::uint64_t advances = 0;       // grants in advance
-  std::uint64_t advances_used = 0;  // of these, without a question
-  std::uint64_t orders = 0;         // of the predictor's
-  std::uint64_t resumed = 0;        // holds, after a suspension
-  std::uint64_t kept = 0;           // confirmations of kept locks
-  std::uint64_t split_groups = 0;   // granted by several nodes
-  std::uint64_t harmed_anyway = 0;  // compared runs that lose availability without safeguards too
+  std::uint64_t histories = 0;       // of locks, looked at for linearizability
+  std::uint64_t undecided = 0;       // of these, given up
+  std::uint64_t advances = 0;        // grants in advance
+  std::uint64_t advances_used = 0;   // of these, without a question
+  std::uint64_t orders = 0;          // of the predictor's
+  std::uint64_t resumed = 0;         // holds, after a suspension
+  std::uint64_t kept = 0;            // confirmations of kept locks
+  std::uint64_t split_groups = 0;    // granted by several nodes
+  std::uint64_t harmed_anyway = 0;   // compared runs that lose availability without safeguards too
+  std::uint64_t tokens_excused = 0;  // runs in which a token fell, outside the guarantee
   Nanoseconds simulated_ns = 0;
   std::array<std::uint64_t, kFaultKinds> injected{};
 
@@ -166,6 +167,7 @@ struct SimTotals {
     resumed += other.resumed;
     split_groups += other.split_groups;
     harmed_anyway += other.harmed_anyway;
+    tokens_excused += other.tokens_excused;
     simulated_ns += other.simulated_ns;
     for (std::size_t i = 0; i < kFaultKinds; ++i) injected[i] += other.injected[i];
   }

@@ -395,9 +395,14 @@ Verdict World::run() {
   close_all();
   check_history();
   Verdict verdict;
-  verdict.ok = !events_.broken();
-  verdict.check = events_.check();
-  verdict.message = events_.message();
+  // Without the stored state, only the time keeps tokens rising: docs/guarantees.md.
+  const bool is_excused = events_.check() == "token" && has_lost_state_ && had_wrong_clock_;
+  totals_.tokens_excused = is_excused ? 1 : 0;
+  verdict.ok = !events_.broken() || is_excused;
+  if (!verdict.ok) {
+    verdict.check = events_.check();
+    verdict.message = events_.message();
+  }
   verdict.at_ns = events_.now_ns();
   verdict.faults_planned = static_cast<std::uint32_t>(faults_.size());
   for (const auto& client : clients_) {

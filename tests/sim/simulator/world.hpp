@@ -79,7 +79,9 @@ class World {
   std::vector<Fault> faults_;
   std::vector<Place> nodes_;
   Nanoseconds down_until_ns_ = kLongAgo;  // no node starts before then
-  std::unique_ptr<Cluster> cluster_;      // where there are several nodes
+  bool has_lost_state_ = false;
+  bool had_wrong_clock_ = false;      // after a reboot
+  std::unique_ptr<Cluster> cluster_;  // where there are several nodes
   std::vector<std::unique_ptr<SimClient>> clients_;
 };
 

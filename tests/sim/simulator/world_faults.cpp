@@ -99,6 +99,7 @@ World::PutBack World::snapshot() {
 
 void World::lose_state(const PutBack& put_back, const SimMachine::Loss& loss, Nanoseconds down_ns) {
   events_.trace("all state is lost");
+  has_lost_state_ = true;
   for (Place& place : nodes_) {
     if (place.node->up()) crash(place);
     if (loss.reboots) place.single != nullptr ? place.single->reboot() : place.node->reboot();
@@ -235,7 +236,7 @@ void World::start_after(const Fault& fault, Place& place) {
   const auto correct = [&place] { place.node->time().step(-std::exchange(place.wrong_ns, 0)); };
   correct();
   if (place.index == 0 && events_.now_ns() < options_.duration_ns) {
-    events_.source_has_stepped = events_.step_is_counted = true;
+    events_.source_has_stepped = events_.step_is_counted = had_wrong_clock_ = true;
     place.wrong_ns = (random.chance(0.5) ? 1 : -1) * random.spread(kSecond / 2, 86'400 * kSecond);
     place.node->time().step(place.wrong_ns);
     events_.trace("node 1 reboots, off by " + std::to_string(place.wrong_ns / kMillisecond) +
