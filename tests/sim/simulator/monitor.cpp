@@ -40,6 +40,7 @@ Monitor::Key& Monitor::key_of(std::span<const std::uint8_t> name, std::uint16_t 
 void Monitor::restarted() {
   ++restarts_;
   forget([](std::uint32_t) { return Tenure::kOver; });
+  places_.clear();
   asked_.clear();
   lives_.clear();
   reclaimed_all_.clear();
