@@ -5,6 +5,7 @@ subdir('wire')
 subdir('client')
 if with_daemon
   subdir('agent')
+  subdir('answers')
   subdir('job')
   subdir('lock')
   subdir('datapath')

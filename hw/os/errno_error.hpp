@@ -10,7 +10,8 @@
 namespace driftlock {
 
 [[nodiscard]] inline Error errno_error(const std::string& what) {
-  return Error{what + ": " + std::strerror(errno)};
+  const ErrorCode code = errno == ECONNREFUSED ? ErrorCode::kNobodyListens : ErrorCode::kRefused;
+  return Error{what + ": " + std::strerror(errno), code};
 }
 
 }  // namespace driftlock

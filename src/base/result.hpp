@@ -2,6 +2,7 @@
 // message tells a person what to do. Not for programmers' errors: those assert.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <string>
 #include <utility>
@@ -10,8 +11,26 @@
 
 namespace driftlock {
 
+// Programs decide by this, and never by an Error's message.
+enum class ErrorCode : std::uint8_t {
+  kRefused,  // none of the others
+  kUsage,
+  kDenied,
+  kNoAnswer,
+  kNobodyListens,
+  kUnknown,  // an order may or may not have been carried out
+  kWrongTarget,
+  kTooMany,
+  kNotHeld,
+  kNoSuchNode,
+  kStillThere,
+  kTooSoon,
+  kLastOperator,
+};
+
 struct Error {
   std::string message;
+  ErrorCode code = ErrorCode::kRefused;
 };
 
 template <typename T>

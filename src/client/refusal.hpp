@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "src/base/result.hpp"
 #include "src/base/time_text.hpp"
 #include "src/wire/lock_key.hpp"
 #include "src/wire/wire.hpp"
@@ -25,6 +26,10 @@ inline std::string explain_obstacle(wire::Obstacle obstacle) {
     default:
       return "the node has not stored it in time";
   }
+}
+
+inline ErrorCode code_of(const wire::Reply& refusal) {
+  return refusal.status == wire::Status::kDenied ? ErrorCode::kDenied : ErrorCode::kRefused;
 }
 
 inline std::string explain_refusal(const wire::Reply& reply) {

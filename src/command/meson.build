@@ -7,7 +7,7 @@ command_common_lib = static_library('driftlock_command_common',
   'admin/same_service.cpp',
   'report.cpp',
   'words.cpp',
-  dependencies: [base_dep, json_dep, hw_client_dep, hw_tls_dep])
+  dependencies: [answers_dep, json_dep, hw_client_dep, hw_tls_dep])
 
 subdir('text')
 subdir('clock')
@@ -28,7 +28,9 @@ command_wiring_lib = static_library('driftlock_command_wiring',
 
 # Not `wiring`: unoptimized, the parser of options slows every command down.
 command_lib = static_library('driftlock_command',
-  'admin/history.cpp',  # it formats up to 10,000 rows
+  'admin/history.cpp',  # these format up to 100,000 rows
+  'admin/holders.cpp',
+  'admin/phrases.cpp',
   'arguments.cpp',
   'clock_tools.cpp',
   'command_syntax.cpp',

@@ -8,6 +8,7 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
+#include "src/answers/codec.hpp"
 #include "src/base/json_ids.hpp"
 #include "src/base/json_names.hpp"
 #include "src/base/printable.hpp"
@@ -54,6 +55,11 @@ void Report::result(nlohmann::json object, const std::string& text) const {
   if (!done_at.empty()) note("done at " + done_at);
 }
 
+void Report::print(admin::Value object, const std::string& text) const {
+  std::puts((json_ ? admin::write_json(object) : for_terminal(text)).c_str());
+  std::fflush(stdout);
+}
+
 void Report::note(const std::string& text) const {
   if (!json_) std::fprintf(stderr, "driftlock: %s\n", for_terminal(text).c_str());
 }
@@ -67,6 +73,16 @@ int Report::fail(int code, const std::string& reason, const std::string& message
     std::fprintf(stderr, "driftlock: %s\n", for_terminal(message).c_str());
   }
   return code;
+}
+
+int Report::fail(const Error& error) const {
+  return fail(exit_code_for(error), std::string(admin::word_for(error.code)), error.message);
+}
+
+int exit_code_for(const Error& error) {
+  using enum ErrorCode;
+  if (error.code == kUsage || error.code == kWrongTarget) return kExitUsage;
+  return error.code == kNoAnswer || error.code == kNobodyListens ? kExitUnreachable : kExitRefused;
 }
 
 std::string format_tai(Nanoseconds tai_ns) {

@@ -5,6 +5,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 
+#include "src/answers/questions.hpp"
+#include "src/base/result.hpp"
 #include "src/base/time.hpp"
 #include "src/base/time_text.hpp"
 
@@ -18,14 +20,28 @@ class Report {
   // A result: `object` with --json, `text` without. A note names the service that has taken an
   // order.
   void result(nlohmann::json object, const std::string& text) const;
+  // The same for an answer of the admin socket, or another struct with fields().
+  template <typename Answer>
+  void answer(const Answer& answer, const std::string& text) const {
+    print(admin::value_of(answer), text);
+    if constexpr (std::derived_from<Answer, admin::Ordered>) {
+      if (!answer.done_at.empty()) note("done at " + answer.done_at);
+    }
+  }
   // A progress note on standard error; omitted with --json.
   void note(const std::string& text) const;
   // Returns `code`, to be returned by the caller in turn.
   int fail(int code, const std::string& reason, const std::string& message) const;
+  // The error's code decides the reason and the exit code.
+  int fail(const Error& error) const;
 
  private:
+  void print(admin::Value object, const std::string& text) const;
+
   bool json_;
 };
+
+[[nodiscard]] int exit_code_for(const Error& error);
 
 // "2026-11-24 04:00:03.123456789 TAI"
 [[nodiscard]] std::string format_tai(Nanoseconds tai_ns);

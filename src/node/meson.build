@@ -14,7 +14,7 @@ node_threads_lib = static_library('driftlock_node_threads',
   node_threads_sources,
   node_history_sources,
   findings_loop_sources,
-  dependencies: [etcd_dep, predict_dep, hw_dep, bpf_dep, json_dep, prometheus_dep])
+  dependencies: [answers_dep, etcd_dep, predict_dep, hw_dep, bpf_dep, json_dep, prometheus_dep])
 
 node_lib = static_library('driftlock_node',
   'engine_setup.cpp',
@@ -32,8 +32,8 @@ node_lib = static_library('driftlock_node',
   node_state_sources,
   node_web_sources,
   link_with: [node_lcore_lib, node_threads_lib],
-  dependencies: [node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep, hw_http_dep, hw_tls_dep, bpf_dep, systemd_dep,
-                 gnutls_dep, microhttpd_dep, prometheus_dep, spdlog_dep],
+  dependencies: [answers_dep, node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep, hw_http_dep, hw_tls_dep, bpf_dep,
+                 systemd_dep, gnutls_dep, microhttpd_dep, prometheus_dep, spdlog_dep],
   cpp_args: [version_arg, cpp.get_supported_arguments('-Wno-c++26-extensions', '-Wno-c23-extensions')],  # #embed
   override_options: wiring)
 node_dep = declare_dependency(link_with: node_lib, dependencies: [node_options_dep, etcd_dep, predict_dep, hw_dpdk_dep])
@@ -41,7 +41,7 @@ node_dep = declare_dependency(link_with: node_lib, dependencies: [node_options_d
 # Of an inline function's copies the linker keeps the first, so optimized objects go before the wiring.
 optimized = []
 foreach each : [node_lcore_lib, datapath_lib, lock_lib, lock_ops_lib, lock_tables_lib, lock_failover_lib, predict_lib,
-                cluster_lib, gossip_lib, node_threads_lib, etcd_lib]
+                cluster_lib, gossip_lib, node_threads_lib, etcd_lib, answers_lib]
   optimized += each.extract_all_objects(recursive: false)
 endforeach
 driftlockd = executable('driftlockd',

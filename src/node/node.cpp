@@ -11,7 +11,6 @@
 #include <array>
 #include <ctime>
 #include <filesystem>
-#include <nlohmann/json.hpp>
 
 #include "bpf/port_steering.hpp"
 #include "hw/client/key_file.hpp"
@@ -404,7 +403,8 @@ NodeView Node::view() {
       .edited_options = [this] { return edited_options(); },
       .disk_trouble = [this] { return horizon_->trouble(); },
       .tokens_end = [this] { return life_->tokens_end(); },
-      .page = [this](const nlohmann::json& question) { return web_->answer_operator(question); },
+      .page =
+          [this](const admin::PageQuestion& question) { return web_->answer_operator(question); },
       .why_past_unknown = why_past_is_unknown(life_->start().trust),
       .rehearsal = rehearsal_,
       .gossip = gossip_.get(),

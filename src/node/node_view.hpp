@@ -4,9 +4,9 @@
 
 #include <cstdint>
 #include <functional>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 
+#include "src/answers/status.hpp"
 #include "src/node/config/options.hpp"
 #include "src/node/findings/refused_clients.hpp"
 #include "src/node/history/hold_history.hpp"
@@ -75,7 +75,7 @@ struct NodeView {
   std::function<std::vector<std::string>()> edited_options;  // changes that need a restart
   std::function<std::string()> disk_trouble;  // why the node can record nothing; empty: it can
   std::function<std::uint64_t()> tokens_end;  // above all tokens that the node knows of
-  std::function<nlohmann::json(const nlohmann::json&)> page;  // see WebServer::answer_operator()
+  std::function<admin::Page(const admin::PageQuestion&)> page;  // see WebServer::answer_operator()
   std::string why_past_unknown;          // empty: the state directory was believed
   RehearsalSource* rehearsal = nullptr;  // null: the clock is a real one
   const GossipThread* gossip = nullptr;  // null: no gossip

@@ -154,6 +154,11 @@ foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'take_
     kwargs: long_test, timeout: 600)
 endforeach
 
+foreach name, plan : {'true_answers': ['integration', {'SEED': '1', 'ROUNDS': '1'}], 'true_answers_long': ['chaos', {}]}
+  test(name, python, args: [files('operations/true_answers_test.py'), driftlockd, driftlock_exe],
+    env: plan[1], suite: plan[0], priority: 1, timeout: 1800)
+endforeach
+
 test('journal', python, args: [files('operations/journal_test.py'), driftlockd],
   suite: 'integration', timeout: 120)
 

@@ -3,6 +3,9 @@ unit_modules = {
     'base': [
       ['base', 'containers'],
       [base_dep]],
+    'answers': [
+      ['codec'],
+      [answers_dep, json_dep]],
     'wire': [
       ['keyring', 'mac_portable', 'map_runs', 'probe_layout', 'protocol_vectors', 'seal', 'wire'],
       [lock_dep, hw_client_dep, json_dep]],

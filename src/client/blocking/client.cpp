@@ -1,7 +1,5 @@
 #include "src/client/blocking/client.hpp"
 
-#include <cerrno>
-#include <cstring>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -132,12 +130,12 @@ Status Client::wait_until_open() {
   if (hint_ == wire::Status::kBadVersion) {
     return Error{who + " speaks another version of the protocol"};
   }
-  if (transport_error_.ends_with(std::strerror(ECONNREFUSED))) {
-    return Error{who + ": " + transport_error_ +
+  if (transport_error_ && transport_error_->code == ErrorCode::kNobodyListens) {
+    return Error{who + ": " + transport_error_->message +
                  ". No node listens there: start it, correct the address (by default from "
                  "DRIFTLOCK_SERVER), or run `driftlock dev` to try driftlock without a service"};
   }
-  if (!transport_error_.empty()) return Error{who + ": " + transport_error_};
+  if (transport_error_) return Error{who + ": " + transport_error_->message};
   return Error{"no answer from " + who + " within " + seconds(limit_ns) +
                ": UDP does not reach the node, or the node does not know this key. `driftlock "
                "status` at the node names the keys that it has refused"};
@@ -154,7 +152,7 @@ Error Client::unanswered(const Completion& completion) const {
     return Error{std::string("a node") + kTooOld};
   if (core_.is_refused_with(wire::Status::kFull))
     return Error{"a node has no room for another session: raise its limits.sessions_max"};
-  const std::string reason = transport_error_.empty() ? "no answer" : transport_error_;
+  const std::string reason = transport_error_ ? transport_error_->message : "no answer";
   return Error{reason + " from " + options_.node_name + " for " + seconds(completion.took_ns) +
                "; whether it has acted on the " + wire::to_string(completion.op) + " is not known" +
                (core_.map_version() != 0
@@ -380,7 +378,8 @@ Result<LockClaims> Client::who(std::string_view key) {
   if (!completion.ok()) return completion.error();
   if (completion->reply.status != wire::Status::kOk) {
     return Error{options_.node_name + " does not say who has " + printable(key) + ": " +
-                 client::explain_refusal(completion->reply)};
+                     client::explain_refusal(completion->reply),
+                 client::code_of(completion->reply)};
   }
   return claims_with_value(key, *completion);
 }
@@ -394,7 +393,8 @@ Result<LockClaims> Client::claims_with_value(std::string_view key, const Complet
   if (!answer.ok()) return answer.error();
   if (answer->reply.status != wire::Status::kOk) {
     return Error{options_.node_name + " does not tell the value of " + printable(key) + ": " +
-                 wire::to_string(answer->reply.status)};
+                     wire::to_string(answer->reply.status),
+                 client::code_of(answer->reply)};
   }
   claims.value = value_in(answer.value());
   return claims;

@@ -452,7 +452,7 @@ class Client {
   client::RunningWork work_;
   // The acquires that store a least hold and are not cancelled, and the latest attempt of each.
   std::map<client::OperationId, client::OperationId> keeping_;
-  std::string transport_error_;  // the last one; empty once something has arrived
+  std::optional<Error> transport_error_;  // the last one, until something has arrived
   std::optional<wire::Status> hint_;
   std::uint64_t will_version_ = 0;
   client::StartBurst burst_;

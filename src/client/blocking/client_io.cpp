@@ -49,7 +49,7 @@ void Client::pump(Held& held, client::LocalTime now) {
     held.unlock();
     const Status sent = send_all(*transport_, to, {bytes.data(), length}, last);
     held.lock();
-    if (!sent.ok()) transport_error_ = sent.error().message;
+    if (!sent.ok()) transport_error_ = sent.error();
     // Stop here, or this thread would keep sending other threads' new requests one by one.
     if (++count >= core_.sessions() && is_gathering()) {
       ++unsent_;
@@ -111,9 +111,9 @@ bool Client::receive_by(Held& held, client::LocalTime& now, const Receive& recei
   held.lock();
   buffers_.give_back(std::move(memory));  // nobody can take it before the mutex is unlocked
   now = clock_->read();
-  if (!received.ok()) transport_error_ = received.error().message;
+  if (!received.ok()) transport_error_ = received.error();
   if (!received.ok() || received.value() == 0) return false;
-  transport_error_.clear();
+  transport_error_.reset();
   for (auto rest = buffer.first(received.value()); !rest.empty();) {
     const std::size_t length = first_length_in(rest);
     if (services_ == nullptr || !services_->receive(from, rest.first(length), now.local_ns))

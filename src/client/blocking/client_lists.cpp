@@ -52,7 +52,8 @@ Status Client::ask_owners(client::Operation operation,
       if (page.reply.status == wire::Status::kOk) continue;
       const bool is_older = page.reply.status == wire::Status::kBadRequest;
       return Error{options_.node_name + " does not list locks: " +
-                   (is_older ? "its version cannot" : client::explain_refusal(page.reply))};
+                       (is_older ? "its version cannot" : client::explain_refusal(page.reply)),
+                   client::code_of(page.reply)};
     }
     std::ranges::for_each(pages.value(), read);
     return done();

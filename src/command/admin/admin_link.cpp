@@ -39,8 +39,11 @@ bool lacks_admin(const Settings& settings) {
 }
 
 Status AdminLink::open(const Settings& settings) {
-  if (settings.admin.starts_with(kRemoteAdmin)) return open_remote(settings);
-  return open_socket(socket_for_user(settings.admin), settings.timeout_ns);
+  Status opened = settings.admin.starts_with(kRemoteAdmin)
+                      ? open_remote(settings)
+                      : open_socket(socket_for_user(settings.admin), settings.timeout_ns);
+  if (opened.ok() || opened.error().code == ErrorCode::kUsage) return opened;
+  return Error{opened.error().message, ErrorCode::kNoAnswer};
 }
 
 Status AdminLink::open_socket(const std::string& path, Nanoseconds timeout_ns) {
@@ -61,10 +64,8 @@ Status AdminLink::open_socket(const std::string& path, Nanoseconds timeout_ns) {
 Status AdminLink::open_remote(const Settings& settings) {
   const Result<ClientKey> key = load_client_key(settings.key_file, settings.client_id);
   const std::string nodes = settings.admin.substr(kRemoteAdmin.size());
-  if (const Status written = key.ok() ? check_servers(nodes) : key.error(); !written.ok()) {
-    exit_code_ = kExitUsage;
-    return written.error();
-  }
+  if (const Status written = key.ok() ? check_servers(nodes) : key.error(); !written.ok())
+    return Error{written.error().message, ErrorCode::kUsage};
   const Result<ServerNames> names = ServerNames::resolve(nodes);
   if (!names.ok()) return names.error();
   const std::vector<SocketAddress> addresses = names->addresses();

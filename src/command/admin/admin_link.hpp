@@ -7,6 +7,8 @@
 
 #include "hw/os/descriptor.hpp"
 #include "hw/tls/tls_link.hpp"
+#include "src/answers/codec.hpp"
+#include "src/answers/questions.hpp"
 #include "src/command/settings.hpp"
 
 namespace driftlock::cli {
@@ -19,20 +21,28 @@ inline constexpr std::string_view kRemoteAdmin = "tls://";
 
 class AdminLink {
  public:
-  // Of several nodes it takes the first that accepts the key.
+  // Of several nodes it takes the first that accepts the key. An Error is ErrorCode::kUsage or
+  // kNoAnswer.
   [[nodiscard]] Status open(const Settings& settings);
-  // After an Error of open(): the exit code for it.
-  [[nodiscard]] int exit_code() const { return exit_code_; }
-  // Sends one line, and returns the answer's line.
-  [[nodiscard]] Result<std::string> exchange(const std::string& line);
+  template <typename Asked>
+  [[nodiscard]] Result<typename Asked::Answer> ask(const Asked& question) {
+    const Result<std::string> line = exchange(line_of(question));
+    if (!line.ok()) return Error{line.error().message, ErrorCode::kNoAnswer};
+    return admin::read_answer<typename Asked::Answer>(line.value(), admin::Encoding::kJson);
+  }
+  template <typename Asked>
+  [[nodiscard]] static std::string line_of(const Asked& question) {
+    return admin::write_json(admin::value_of(admin::named(question))) + "\n";
+  }
 
  private:
+  // Sends one line, and returns the answer's line.
+  [[nodiscard]] Result<std::string> exchange(const std::string& line);
   [[nodiscard]] Status open_socket(const std::string& path, Nanoseconds timeout_ns);
   [[nodiscard]] Status open_remote(const Settings& settings);
 
   Descriptor socket_;
   std::unique_ptr<TlsLink> tls_;  // null at a UNIX socket
-  int exit_code_ = kExitUnreachable;
 };
 
 }  // namespace driftlock::cli

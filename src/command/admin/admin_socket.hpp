@@ -1,45 +1,55 @@
-// Questions at a node's admin socket, one JSON object a line either way, and how answers are read.
+// Asks a node one of the questions in src/answers, at its admin socket or its admin.address.
 #pragma once
 
-#include <nlohmann/json.hpp>
 #include <string>
 
-#include "src/base/result.hpp"
+#include "src/command/admin/admin_link.hpp"
 #include "src/command/report.hpp"
-#include "src/command/settings.hpp"
 
 namespace driftlock::cli {
 
-// The node's answer, or an error. A refusal and silence have different exit codes.
-class AdminAnswer {
- public:
-  AdminAnswer(Result<nlohmann::json> answer, int exit_code, std::string reason)
-      : answer_(std::move(answer)), exit_code_(exit_code), reason_(std::move(reason)) {}
+// Opens `link` by the way that suits the question. It refuses an order that might reach another
+// node or service than the user means.
+[[nodiscard]] Status open_for(const Settings& settings, const admin::QuestionRow& row,
+                              const std::string& line, bool lacks_node, AdminLink& link);
 
-  [[nodiscard]] bool ok() const { return answer_.ok(); }
-  [[nodiscard]] const nlohmann::json& value() const { return answer_.value(); }
-  [[nodiscard]] nlohmann::json take() { return std::move(answer_).value(); }
-  [[nodiscard]] const Error& error() const { return answer_.error(); }
-  [[nodiscard]] const std::string& reason() const { return reason_; }  // empty if ok()
-  [[nodiscard]] bool is_refusal() const { return exit_code_ == kExitRefused; }
-  // Reports the error; returns the exit code.
-  [[nodiscard]] int fail(const Report& report) const;
+template <typename Asked>
+[[nodiscard]] Result<typename Asked::Answer> ask_admin(const Settings& settings,
+                                                       const Asked& question) {
+  bool lacks_node = false;
+  if constexpr (requires { question.node.has_value(); }) lacks_node = !question.node;
+  AdminLink link;
+  const Status opened =
+      open_for(settings, Asked::kRow, AdminLink::line_of(question), lacks_node, link);
+  if (!opened.ok()) return opened.error();
+  return link.ask(question);
+}
 
- private:
-  Result<nlohmann::json> answer_;
-  int exit_code_;
-  std::string reason_;
-};
+// Asks, and reports the answer in the words of describe(answer). Returns the exit code.
+template <typename Asked, typename Describe>
+[[nodiscard]] int tell(const Settings& settings, const Report& report, const Asked& question,
+                       const Describe& describe) {
+  const auto answer = ask_admin(settings, question);
+  if (!answer.ok()) return report.fail(answer.error());
+  report.answer(answer.value(), describe(answer.value()));
+  return kExitOk;
+}
 
-[[nodiscard]] AdminAnswer ask_admin(const Settings& settings, const nlohmann::json& question);
+template <typename Asked>
+[[nodiscard]] Asked for_cluster(Asked question = {}) {
+  question.scope = admin::kWholeCluster;
+  return question;
+}
 
-// Absent fields and fields of another type read as nothing: an older node may not know them.
-[[nodiscard]] std::string text(const nlohmann::json& object, const char* name);
-// Like text(), escaped for a terminal.
-[[nodiscard]] std::string shown(const nlohmann::json& object, const char* name);
-// "10:invoices", or "billing:invoices" if the namespace has a name.
-[[nodiscard]] std::string lock_label(const nlohmann::json& lock);
-[[nodiscard]] std::int64_t number(const nlohmann::json& object, const char* name);
-[[nodiscard]] nlohmann::json member(const nlohmann::json& object, const char* name);
+template <typename Answer>
+[[nodiscard]] bool fails_with(const Result<Answer>& answer, ErrorCode code) {
+  return !answer.ok() && answer.error().code == code;
+}
+
+// Whether a node has answered with an error.
+template <typename Answer>
+[[nodiscard]] bool is_refusal(const Result<Answer>& answer) {
+  return !answer.ok() && exit_code_for(answer.error()) == kExitRefused;
+}
 
 }  // namespace driftlock::cli

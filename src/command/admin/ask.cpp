@@ -4,6 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "src/answers/clients.hpp"
+#include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/clock_evidence.hpp"
 #include "src/command/admin/live_clock.hpp"
@@ -36,132 +38,122 @@ struct PingSettings : Settings {
 
 using nlohmann::json;
 
-std::string describe_clock(const json& clock) {
-  if (!clock.contains("earliest_ns")) {
-    return "clock     " + text(clock, "state") + "  no bound  source " + text(clock, "source");
-  }
-  return "clock     " + text(clock, "state") + "  [" + format_tai(number(clock, "earliest_ns")) +
-         ", +" + format_duration(number(clock, "latest_ns") - number(clock, "earliest_ns")) +
-         "]  half width " + format_duration(number(clock, "half_width_ns")) + "  sigma " +
-         format_duration(number(clock, "sigma_ns")) + "  frequency correction " +
-         rate_text(clock.value("frequency_ppb", 0.0)) + "  source " + text(clock, "source");
+std::string describe_clock(const admin::Clock& clock) {
+  if (!clock.earliest_ns) return "clock     " + clock.state + "  no bound  source " + clock.source;
+  return formatted(
+      "clock     {}  [{}, +{}]  half width {}  sigma {}  frequency correction {}  source {}",
+      clock.state, format_tai(*clock.earliest_ns),
+      format_duration(clock.latest_ns.value_or(0) - *clock.earliest_ns),
+      format_duration(clock.half_width_ns.value_or(0)), format_duration(clock.sigma_ns.value_or(0)),
+      rate_text(clock.frequency_ppb), clock.source);
 }
 
-}  // namespace
-
-std::string describe_contention(const json& status) {
-  const json contention = member(status, "contention");
-  if (contention.empty()) return "";
-  std::string line = "waits     ";
-  if (number(contention, "waits_forecast") == 0) {
-    line += "no forecast has been checked yet";
-  } else {
-    line += text(contention, "waits_forecast") + " were forecast to take " +
-            format_duration(number(contention, "wait_forecast_mean_us") * kMicrosecond) +
-            " on average and took " +
-            format_duration(number(contention, "wait_mean_us") * kMicrosecond) + ", off by " +
-            format_duration(number(contention, "wait_forecast_error_mean_us") * kMicrosecond);
-  }
-  return line + "\nearly     " + text(contention, "advances") + " grants out, " +
-         text(contention, "advances_made") + " made, " + text(contention, "advances_used") +
-         " used, " + text(contention, "advances_recalled") + " recalled; " +
-         text(contention, "advised") + " advised" +
-         (member(contention, "acting") == true ? "" : ", acted on none") + "; " +
-         text(contention, "places_kept") + " places kept in queues\n";
+std::string describe_contention(const admin::Contention& contention) {
+  const auto span = [](std::uint64_t time_us) {
+    return format_duration(static_cast<Nanoseconds>(time_us) * kMicrosecond);
+  };
+  const std::string waits =
+      contention.waits_forecast == 0
+          ? "no forecast has been checked yet"
+          : formatted("{} were forecast to take {} on average and took {}, off by {}",
+                      contention.waits_forecast, span(contention.wait_forecast_mean_us),
+                      span(contention.wait_mean_us), span(contention.wait_forecast_error_mean_us));
+  return formatted(
+      "waits     {}\nearly     {} grants out, {} made, {} used, {} recalled; {} advised{}; {} "
+      "places "
+      "kept in queues\n",
+      waits, contention.advances, contention.advances_made, contention.advances_used,
+      contention.advances_recalled, contention.advised, contention.acting ? "" : ", acted on none",
+      contention.places_kept);
 }
 
-namespace {
-
-std::string describe_action(const std::string& name, const json& action) {
-  std::string line = formatted("\n{:<32} ", action.value("text", name)) + text(action, "done") +
-                     " done  " + text(action, "rehearsed") + " dry run";
-  const json outcomes = member(action, "outcomes");
-  for (const auto& [outcome, count] : outcomes.items()) {
-    line += "  " + outcome + " " + count.dump();
+std::string describe_prediction(const admin::Prediction& prediction) {
+  std::string lines = "mode       " + prediction.mode;
+  for (const auto& [name, action] : prediction.actions) {
+    lines += formatted("\n{:<32} {} done  {} dry run", action.text, action.done, action.rehearsed);
+    for (const auto& [outcome, count] : action.outcomes)
+      lines += formatted("  {} {}", outcome, count);
   }
-  return line;
-}
-
-std::string describe_forecasts(const json& answer) {
-  const json forecasts = member(answer, "forecasts");
-  if (forecasts.empty()) return "";
-  const std::int64_t came_true =
-      number(forecasts, "within") + number(forecasts, "earlier") + number(forecasts, "later");
-  return "\nforecasts  " + std::to_string(came_true) + " of " +
-         std::to_string(came_true + number(forecasts, "refuted")) + " came true " +
-         formatted("({:.1f} expected), ", forecasts.value("expected", 0.0)) +
-         text(forecasts, "within") + " of those within their interval; " +
-         text(forecasts, "averted") + " averted by a step-down\nruns       " +
-         text(answer, "runs_remembered") + " remembered, " + text(answer, "backed_off") +
-         " left alone after a step-down";
+  lines += formatted(
+      "\nrevoked    {}\nheld back  {} by budget  {} times by self-suspicion  {} own pauses",
+      prediction.revoked, prediction.out_of_budget, prediction.self_suspicions, prediction.pauses);
+  const admin::Forecasts& forecasts = prediction.forecasts;
+  const std::uint64_t came_true = forecasts.within + forecasts.earlier + forecasts.later;
+  return lines + formatted(
+                     "\nforecasts  {} of {} came true ({:.1f} expected), {} of those within their "
+                     "interval; {} averted by a step-down\nruns       {} remembered, {} left alone "
+                     "after a step-down",
+                     came_true, came_true + forecasts.refuted, forecasts.expected, forecasts.within,
+                     forecasts.averted, prediction.runs_remembered, prediction.backed_off);
 }
 
 }  // namespace
 
 int predict_command(const PredictSettings& settings, const Report& report) {
-  json question{{"command", "predict"}};
-  if (!settings.mode.empty()) question["mode"] = settings.mode;
-  const AdminAnswer answer = ask_admin(settings, question);
-  if (!answer.ok()) return answer.fail(report);
-  const json& found = answer.value();
-  std::string lines = "mode       " + text(found, "mode");
-  if (settings.mode.empty()) {
-    const json actions = member(found, "actions");
-    for (const auto& [name, action] : actions.items()) {
-      lines += describe_action(name, action);
-    }
-    lines += "\nrevoked    " + text(found, "revoked") + "\nheld back  " +
-             text(found, "out_of_budget") + " by budget  " + text(found, "self_suspicions") +
-             " times by self-suspicion  " + text(found, "pauses") + " own pauses";
-    lines += describe_forecasts(found);
-  }
-  report.result(found, lines);
-  return kExitOk;
+  if (settings.mode.empty())
+    return tell(settings, report, admin::PredictQuestion(), describe_prediction);
+  return tell(settings, report, admin::PredictOrder{{}, settings.mode},
+              [](const admin::PredictionSet& set) { return "mode       " + set.mode; });
 }
 
 namespace {
 
 // Where there are several.
-std::string describe_lcores(const json& status) {
-  const json lcores = member(status, "lcores");
+std::string describe_lcores(const std::vector<admin::LcoreFigures>& lcores) {
   std::string lines;
   for (std::size_t i = 0; lcores.size() > 1 && i < lcores.size(); ++i) {
-    lines += "\nlcore " + std::to_string(i) + "   " + text(lcores[i], "address") + "  sessions " +
-             text(lcores[i], "sessions") + "  locks " + text(lcores[i], "locks") + "  datagrams " +
-             text(lcores[i], "datagrams");
+    lines += formatted("\nlcore {}   {}  sessions {}  locks {}  datagrams {}", i, lcores[i].address,
+                       lcores[i].sessions, lcores[i].locks, lcores[i].datagrams);
   }
   return lines;
 }
 
-std::string describe_quotas(const json& status) {
+std::string describe_quotas(const std::vector<admin::Quota>& quotas) {
   constexpr std::size_t kShownMax = 10;
-  const json quotas = member(status, "quotas");
   std::string lines;
-  for (std::size_t i = 0; i < std::min(quotas.size(), kShownMax); ++i) {
-    lines += "\nquota     " + shown(quotas[i], "of") + "  " + text(quotas[i], "quota") + " " +
-             text(quotas[i], "each") + " at each lcore, " + text(quotas[i], "total") + " in all";
+  for (const admin::Quota& quota : std::span(quotas).first(std::min(quotas.size(), kShownMax))) {
+    lines += formatted("\nquota     {}  {} {} at each lcore, {} in all", printable(quota.of),
+                       quota.quota, quota.each, quota.total);
   }
   return quotas.size() > kShownMax ? lines + "\nquota     ... --json lists all" : lines;
 }
 
 // The answer of `holders --waiting`; empty if fewer than two clients wait.
-json ask_waits(const StatusSettings& settings, const json& status) {
-  std::int64_t waiters = 0;
-  for (const json& node : member(status, "nodes")) waiters += number(node, "waiters");
-  if (std::max(waiters, number(status, "waiters")) < 2) return json::object();
-  json question = question_for("holders", settings);
-  question["waiting"] = question["hottest"] = true;
-  const AdminAnswer answer = ask_admin(settings, question);
-  return answer.ok() ? answer.value() : json::object();
+admin::Holders ask_waits(const StatusSettings& settings, const admin::NodeStatus& status) {
+  std::uint64_t waiters = 0;
+  for (const admin::MemberStatus& node : status.nodes) waiters += node.waiters;
+  if (std::max(waiters, status.waiters) < 2) return {};
+  admin::HoldersQuestion question{search_of(settings)};
+  question.waiting = question.hottest = true;
+  const Result<admin::Holders> answer = ask_admin(settings, question);
+  return answer.ok() ? answer.value() : admin::Holders();
 }
 
 // As monitors expect it of a plugin: 0 good, 1 warning, 2 critical.
-int check_status(const json& status) {
-  const json problems = member(status, "problems");
-  const auto stops_locks = [](const json& each) { return member(each, "stops_locks") == true; };
-  if (member(status, "ready") != true || std::any_of(problems.begin(), problems.end(), stops_locks))
-    return 2;
-  return problems.empty() && !status.contains("deadlocks") ? 0 : 1;
+int check_status(const admin::NodeStatus& status) {
+  if (!status.ready || std::ranges::any_of(status.problems, &admin::Problem::stops_locks)) return 2;
+  return status.problems.empty() && status.deadlocks.empty() ? 0 : 1;
+}
+
+std::string describe_status(const admin::NodeStatus& status, const admin::Holders& waits) {
+  std::string lines =
+      formatted("node      {}  version {}  epoch {}  up {}", status.node, status.version,
+                status.epoch, format_duration(status.uptime_s * kSecond));
+  if (!status.cluster_name.empty()) lines += "  cluster " + printable(status.cluster_name);
+  lines += check_status(status) == 0
+               ? "\nhealth    good"
+               : describe_problems(status.problems, status.ready) + describe_deadlocks(waits);
+  lines += formatted("\nsessions  {} of {}\nlocks     {} of {}\nwaiters   {} of {}\n",
+                     status.sessions, status.sessions_max, status.locks, status.locks_max,
+                     status.waiters, status.waiters_max);
+  if (status.contention) lines += describe_contention(*status.contention);
+  const admin::Port& port = status.port;
+  return lines + describe_clock(status.clock) + describe_evidence(status.clock) +
+         formatted("\nport      {}  {}  {}  stamps {}", port.kind, port.device, port.address,
+                   port.stamp_source) +
+         describe_lcores(status.lcores) + "\nmetrics   " + status.metrics +
+         describe_quotas(status.quotas.value_or(std::vector<admin::Quota>())) +
+         describe_members(status);
 }
 
 }  // namespace
@@ -170,45 +162,24 @@ int status_command(const StatusSettings& settings, const Report& report) {
   if (settings.serves_page && (settings.checks || settings.local))
     return report.fail(kExitUsage, "usage", "--page does not go with --check or --local");
   if (settings.serves_page) return relay_page(settings, report);
-  const AdminAnswer answer = ask_admin(settings, question_for("status", settings));
-  if (!answer.ok()) return answer.fail(report);
-  json status = answer.value();
-  const json waits = ask_waits(settings, status);
-  if (!member(waits, "deadlocks").empty()) status["deadlocks"] = waits["deadlocks"];
-  const bool is_good = member(status, "problems") == json::array() && !status.contains("deadlocks");
-  const json port = member(status, "port");
-  report.result(
-      status,
-      "node      " + text(status, "node") + "  version " + text(status, "version") + "  epoch " +
-          text(status, "epoch") + "  up " + format_duration(number(status, "uptime_s") * kSecond) +
-          (status.contains("cluster_name") ? "  cluster " + shown(status, "cluster_name") : "") +
-          (is_good ? "\nhealth    good" : describe_problems(status) + describe_deadlocks(waits)) +
-          "\nsessions  " + text(status, "sessions") + " of " + text(status, "sessions_max") +
-          "\nlocks     " + text(status, "locks") + " of " + text(status, "locks_max") +
-          "\nwaiters   " + text(status, "waiters") + " of " + text(status, "waiters_max") + "\n" +
-          describe_contention(status) + describe_clock(member(status, "clock")) +
-          describe_evidence(member(status, "clock")) + "\nport      " + text(port, "kind") + "  " +
-          text(port, "device") + "  " + text(port, "address") + "  stamps " +
-          text(port, "stamp_source") + describe_lcores(status) + "\nmetrics   " +
-          text(status, "metrics") + describe_quotas(status) + describe_members(status));
-  return settings.checks ? check_status(status) : kExitOk;
+  Result<admin::NodeStatus> status =
+      ask_admin(settings, admin::StatusQuestion{search_of(settings)});
+  if (!status.ok()) return report.fail(status.error());
+  const admin::Holders waits = ask_waits(settings, status.value());
+  if (waits.deadlocks) status->deadlocks = *waits.deadlocks;
+  report.answer(status.value(), describe_status(status.value(), waits));
+  return settings.checks ? check_status(status.value()) : kExitOk;
 }
 
 namespace {
 
 int clock_by_admin(const ClockSettings& settings, const Report& report) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "clock"}});
-  if (!answer.ok()) return answer.fail(report);
-  const json& clock = answer.value();
-  const std::string more =
-      describe_synchronization(clock) + describe_evidence(clock) + describe_sources(clock);
-  report.result(clock, describe_clock(clock) + (settings.watch ? "" : more));
-  return kExitOk;
+  return tell(settings, report, admin::ClockQuestion(), [&](const admin::Clock& clock) {
+    if (settings.watch) return describe_clock(clock);
+    return describe_clock(clock) + describe_synchronization(clock) + describe_evidence(clock) +
+           describe_sources(clock);
+  });
 }
-
-}  // namespace
-
-namespace {
 
 int clock_by_protocol(const Settings& settings, const Report& report, Signals& signals) {
   Connection connection = connect(settings, signals);

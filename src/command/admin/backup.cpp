@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "hw/os/whole_file.hpp"
+#include "src/answers/tenants.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/words.hpp"
@@ -31,21 +32,19 @@ int backup_command(const BackupSettings& settings, const Report& report) {
                        "\"" + settings.file + "\" is not the name of a regular file");
   BackupSettings patient = settings;
   if (!settings.has_timeout) patient.timeout_ns = 120 * kSecond;
-  const AdminAnswer answer = ask_admin(patient, {{"command", "backup"}});
-  if (!answer.ok()) return answer.fail(report);
-  if (const Status written = write_backup(settings.file, text(answer.value(), "backup"));
-      !written.ok())
+  Result<admin::Backup> made = ask_admin(patient, admin::BackupOrder());
+  if (!made.ok()) return report.fail(made.error());
+  if (const Status written = write_backup(settings.file, made->backup); !written.ok())
     return report.fail(kExitOutput, "output", written.error().message);
-  nlohmann::json made = answer.value();
-  made["backup"] = settings.file;
-  std::string lines = settings.file + " has " + counted(number(made, "keys"), "key") +
-                      ", the rules, the kept locks and values (" + text(made, "kept") +
-                      "), and the configuration of " +
-                      counted(member(made, "nodes").size(), "node") + ". Keep it secret";
-  for (const nlohmann::json& node : member(made, "without_configuration"))
+  made->backup = settings.file;
+  std::string lines = formatted(
+      "{} has {}, the rules, the kept locks and values ({}), and the configuration of {}. Keep it "
+      "secret",
+      settings.file, counted(made->keys, "key"), made->kept, counted(made->nodes.size(), "node"));
+  for (const std::uint16_t node : made->without_configuration)
     lines +=
-        "\nwarning: it lacks the configuration of node " + node.dump() + ", which does not answer";
-  report.result(made, lines);
+        formatted("\nwarning: it lacks the configuration of node {}, which does not answer", node);
+  report.answer(made.value(), lines);
   return kExitOk;
 }
 

@@ -1,13 +1,12 @@
 // `driftlock cluster`: the nodes, slots and clocks of a cluster, asked of any of its nodes.
-#include <array>
 #include <charconv>
 #include <chrono>
-#include <cstdlib>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
 
+#include "src/answers/cluster.hpp"
+#include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/lock_names.hpp"
 #include "src/command/admin/phrases.hpp"
@@ -25,69 +24,84 @@ struct ClusterSettings : Settings {
   bool clocks = false;
 };
 
-using nlohmann::json;
-
-std::string describe_nodes(const json& cluster) {
-  std::string lines = "node  slots  state     address               name  (map " +
-                      text(cluster, "map_version") + ", asked at node " + text(cluster, "self") +
-                      ")";
-  for (const json& node : member(cluster, "nodes")) {
-    const bool alive = text(node, "alive") == "true";
-    const char* const idle = text(node, "heard") == "true" ? "waiting" : "silent";
-    lines += formatted("\n{:>4}  {:>5}  {:<8}  {:<20}  {}", text(node, "node"), text(node, "slots"),
-                       alive ? text(node, "state") : std::string(idle), text(node, "address"),
-                       text(node, "name"));
+std::string describe_nodes(const admin::Cluster& cluster) {
+  std::string lines =
+      formatted("node  slots  state     address               name  (map {}, asked at node {})",
+                cluster.map_version, cluster.self);
+  for (const admin::Member& node : cluster.nodes) {
+    const char* const idle = node.heard == true ? "waiting" : "silent";
+    lines += formatted("\n{:>4}  {:>5}  {:<8}  {:<20}  {}", node.node, node.slots,
+                       node.alive ? node.state : idle, node.address, node.name);
   }
-  for (const json& node : member(cluster, "stopped"))
-    lines += formatted("\n{:>4}      0  stopped", text(node, "node"));
-  lines += describe_problems(cluster);
-  if (cluster.contains("settled"))
-    return lines + (cluster["settled"] == true ? "\nsettled" : "\nnot settled");
-  if (text(cluster, "serving") != "true") lines += "\nthis node serves nothing now";
-  if (cluster.contains("trouble")) lines += "\netcd: " + text(cluster, "trouble");
-  return lines;
+  for (const admin::StoppedMember& node : cluster.stopped)
+    lines += formatted("\n{:>4}      0  stopped", node.node);
+  return lines + describe_problems(cluster.problems) +
+         (cluster.settled ? "\nsettled" : "\nnot settled");
 }
 
-std::string describe_slots(const json& cluster) {
+std::string describe_slots(const admin::Cluster& cluster) {
   std::string lines;
-  for (const json& range : member(cluster, "ranges")) {
-    lines += (lines.empty() ? "" : "\n") + text(range, "first") + "-" + text(range, "last") +
-             "  node " + text(range, "node") + "  shard " + text(range, "shard") + "  epoch " +
-             text(range, "epoch");
+  for (const admin::SlotRange& range : cluster.ranges) {
+    lines += formatted("{}{}-{}  node {}  shard {}  epoch {}", lines.empty() ? "" : "\n",
+                       range.first, range.last, range.node, range.shard, range.epoch);
   }
   return lines;
 }
 
 // Which epochs there are: every change of owner makes new ones.
-std::string describe_epochs(const json& cluster) {
-  std::map<long, std::pair<std::string, long>> epochs;  // epoch: owner, slots
-  for (const json& range : member(cluster, "ranges")) {
-    auto& [owner, slots] = epochs[std::strtol(text(range, "epoch").c_str(), nullptr, 10)];
-    owner = "node " + text(range, "node") + "  shard " + text(range, "shard");
-    slots += std::strtol(text(range, "last").c_str(), nullptr, 10) -
-             std::strtol(text(range, "first").c_str(), nullptr, 10) + 1;
+std::string describe_epochs(const admin::Cluster& cluster) {
+  std::map<std::uint32_t, std::pair<admin::SlotRange, std::uint32_t>> epochs;  // an owner, slots
+  for (const admin::SlotRange& range : cluster.ranges) {
+    auto& [owner, slots] = epochs[range.epoch];
+    owner = range;
+    slots += range.last - range.first + 1;
   }
-  std::string lines = "map " + text(cluster, "map_version");
+  std::string lines = "map " + std::to_string(cluster.map_version);
   for (const auto& [epoch, held] : epochs) {
-    lines += "\nepoch " + std::to_string(epoch) + "  " + held.first + "  slots " +
-             std::to_string(held.second);
+    lines += formatted("\nepoch {}  node {}  shard {}  slots {}", epoch, held.first.node,
+                       held.first.shard, held.second);
   }
   return lines;
 }
 
-std::string describe_owner(const json& node) {
-  return "node " + text(node, "node") + "  " + shown(node, "name") + "  " + text(node, "address") +
-         "  slot " + text(node, "slot");
+std::string describe_busiest(const admin::Busiest& answer) {
+  std::string lines;
+  for (const admin::Wait& lock : answer.locks) {
+    lines += formatted("{}{}  node {}  waiters {}  longest {}", lines.empty() ? "" : "\n",
+                       lock_label(lock), lock.node, lock.waiters,
+                       format_duration(lock.waited_ms * kMillisecond));
+  }
+  return with_unknown(answer, lines, "nobody waits at any node");
 }
 
-std::string describe_busiest(const json& answer) {
-  std::string lines;
-  for (const json& lock : member(answer, "locks")) {
-    lines += (lines.empty() ? "" : "\n") + lock_label(lock) + "  node " + text(lock, "node") +
-             "  waiters " + text(lock, "waiters") + "  longest " +
-             format_duration(number(lock, "waited_ms") * kMillisecond);
+std::string with_warning(const std::string& lines, const admin::Ordered& answer) {
+  return answer.warning.empty() ? lines : lines + "\nwarning: " + answer.warning;
+}
+
+std::string describe_draining(const admin::Draining& answer) {
+  const char* const words =
+      answer.draining
+          ? " hands its slots over, and takes none until `driftlock cluster undrain`.\nThat needs "
+            "etcd: stop the node only after `driftlock cluster settled --wait 60s`"
+          : " takes slots again, unless `driftlock status` names a fault of its clock or disk";
+  return with_warning("node " + std::to_string(answer.node) + words, answer);
+}
+
+std::string describe_clocks(const admin::Clocks& all) {
+  std::string lines = formatted(
+      "this node  {}  guard {}  offset from all {}\nall        half width {}  heard {}  rejected "
+      "{}  "
+      "may be wrong {}",
+      all.stage, format_duration(all.guard_ns), format_duration(all.offset_ns),
+      format_duration(all.fused_half_width_ns), all.voters, all.rejected, all.faulty_max);
+  for (const admin::PeerClock& clock : all.clocks) {
+    lines += formatted(
+        "\nnode {}  {}  {}  stage {}  verdict {}  offset {}  half width {}  weight {:.0f}%",
+        clock.node, clock.member, clock.state, clock.stage, clock.verdict,
+        format_duration(clock.offset_ns), format_duration(clock.half_width_ns), 100 * clock.weight);
+    if (clock.round_trip_ns) lines += "  round trip " + format_duration(*clock.round_trip_ns);
   }
-  return lines.empty() ? "nobody waits at any node" : lines;
+  return lines;
 }
 
 // A silent node may be starting. The cluster must stay settled across a renewal, which proves that
@@ -99,35 +113,32 @@ int wait_until_settled(const ClusterSettings& settings, const Report& report) {
   ClusterSettings brief = settings;
   brief.timeout_ns = std::min(settings.timeout_ns, kSecond);
   const auto began = std::chrono::steady_clock::now();
-  std::optional<std::int64_t> since;
+  std::optional<std::uint64_t> since;
   while (true) {
     const std::chrono::nanoseconds waited = std::chrono::steady_clock::now() - began;
-    const AdminAnswer answer = ask_admin(brief, {{"command", "cluster"}});
-    const bool settled = answer.ok() && member(answer.value(), "settled") == true;
-    const std::int64_t renewals = settled ? number(answer.value(), "renewals") : 0;
+    const Result<admin::Cluster> answer = ask_admin(brief, admin::ClusterQuestion());
+    const bool settled = answer.ok() && answer->settled;
+    const std::uint64_t renewals = settled ? answer->renewals : 0;
     since = settled ? std::optional(since.value_or(renewals)) : std::nullopt;
-    if (since && renewals > *since &&
-        number(answer.value(), "longest_silence_ns") < waited.count()) {
-      report.result(answer.value(), describe_nodes(answer.value()));
+    if (since && renewals > *since && answer->longest_silence_ns.value_or(0) < waited.count()) {
+      report.answer(answer.value(), describe_nodes(answer.value()));
       return kExitOk;
     }
     if (std::chrono::steady_clock::now() - began >= std::chrono::nanoseconds(settings.wait_ns) ||
-        answer.is_refusal()) {
+        is_refusal(answer)) {
       return answer.ok() ? report.fail(kExitRefused, "timeout",
                                        "not settled in time: `driftlock cluster` says why")
-                         : answer.fail(report);
+                         : report.fail(answer.error());
     }
     const auto signal = signals.wait(kPauseNs);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
 }
 
-int report_rotation(const json& answer, const Report& report) {
-  std::vector<std::string> nodes;
-  for (const json& node : member(answer, "nodes")) nodes.push_back(node.dump());
-  const std::int64_t left = number(answer, "slots_with_old_tickets");
-  report.result(answer,
-                "nodes " + joined(nodes, ", ") +
+int report_rotation(const admin::Rotation& answer, const Report& report) {
+  const std::size_t left = answer.slots_with_old_tickets;
+  report.answer(answer,
+                "nodes " + list_nodes(answer.nodes) +
                     " use a new key, and no longer accept the old one\n" +
                     (left == 0 ? "they refuse its tickets once the current leases have ended"
                                : "its tickets are good until " + counted(left, "slot") +
@@ -141,25 +152,24 @@ int rotate_cluster_key(const ClusterSettings& settings, const Report& report) {
   const std::string resume = "; the nodes go on serving, and the same command resumes the rotation";
   const std::chrono::nanoseconds wait(settings.wait_ns == kNever ? 60 * kSecond : settings.wait_ns);
   Signals signals;
-  json order{{"command", "cluster"}, {"action", "rotate_key"}};
-  json rotated;  // the last answer that says so; slots may still move
+  admin::RotateOrder order;
+  std::optional<admin::Rotation> rotated;  // the last answer that says so; slots may still move
   for (const auto began = std::chrono::steady_clock::now();
        std::chrono::steady_clock::now() - began < wait;) {
-    const AdminAnswer answer = ask_admin(settings, order);
-    if (!answer.ok() && !rotated.is_null()) break;
-    if (!answer.ok() && !order.contains("serial")) return answer.fail(report);
+    const Result<admin::Rotation> answer = ask_admin(settings, order);
+    if (!answer.ok() && rotated) break;
+    if (!answer.ok() && !order.serial) return report.fail(answer.error());
     if (!answer.ok())
       return report.fail(kExitRefused, "unfinished", answer.error().message + resume);
-    if (member(answer.value(), "done") == true) {
+    if (answer->done) {
       rotated = answer.value();
-      if (number(rotated, "slots_with_old_tickets") == 0 || member(rotated, "slots_move") != true)
-        break;
+      if (rotated->slots_with_old_tickets == 0 || !rotated->slots_move) break;
     }
-    order["serial"] = member(answer.value(), "serial");
+    order.serial = answer->serial;
     const auto signal = signals.wait(200 * kMillisecond);
     if (signal && ends_program(signal->number)) return kExitSignal + signal->number;
   }
-  if (!rotated.is_null()) return report_rotation(rotated, report);
+  if (rotated) return report_rotation(*rotated, report);
   return report.fail(kExitRefused, "timeout", "the rotation has not ended in time" + resume);
 }
 
@@ -170,8 +180,9 @@ std::optional<std::uint16_t> whole_number(std::string_view word) {
   return value;
 }
 
-// Of the readings of `name`, the first that is a lock in use; else the name as it is.
-json lock_meant(const Settings& settings, const std::string& name) {
+// Of the readings of `name`, it asks for the first that is a lock in use; else for the name as it
+// is.
+int tell_owner(const Settings& settings, const std::string& name, const Report& report) {
   SearchSettings search;
   static_cast<Settings&>(search) = settings;
   search.key = name;
@@ -179,148 +190,105 @@ json lock_meant(const Settings& settings, const std::string& name) {
   const auto used = std::ranges::find_if(readings, [&](SearchSettings reading) {
     if (readings.size() == 1) return true;
     reading.has_namespace = true;
-    const AdminAnswer held = ask_admin(settings, question_for("holders", reading));
-    return held.ok() && !member(held.value(), "locks").empty();
+    const auto held = ask_admin(settings, admin::HoldersQuestion{search_of(reading)});
+    return held.ok() && !held->locks.empty();
   });
   const SearchSettings& meant = used != readings.end() ? *used : search;
-  return {{"key", meant.key}, {"namespace", meant.namespace_id}};
+  return tell(settings, report, admin::WhereQuestion{{}, meant.namespace_id, meant.key},
+              [&](const admin::Owner& owner) {
+                return formatted("node {}  {}  {}  slot {}  for {}", owner.node,
+                                 printable(owner.name), owner.address, owner.slot,
+                                 lock_label({{meant.namespace_id}, meant.key}));
+              });
 }
 
-// `word`, unless it is the name of exactly one node: then that node's id.
-std::string id_of_node(const Settings& settings, const std::string& word) {
-  if (whole_number(word)) return word;
-  const AdminAnswer cluster = ask_admin(settings, {{"command", "cluster"}});
-  std::vector<std::string> ids;
-  for (const json& node : cluster.ok() ? member(cluster.value(), "nodes") : json()) {
-    if (member(node, "name") == word) ids.push_back(text(node, "node"));
-  }
-  return ids.size() == 1 ? ids.front() : word;
-}
-
-// Nothing unless every word is understood.
-std::optional<json> cluster_question(const ClusterSettings& settings) {
-  const std::vector<std::string>& words = settings.words;
-  const std::string action = words.empty() ? "nodes" : words[0];
-  json question{{"command", "cluster"}};
-  const bool drains = action == "drain" || action == "undrain";
-  if (action == "nodes" || action == "remove" || drains) question["scope"] = "cluster";
-  if (action == "nodes" || action == "slots" || action == "epochs")
-    return words.size() <= 1 ? std::optional(question) : std::nullopt;
-  question["action"] = action;
-  if ((drains || action == "busiest") && words.size() == 1) return question;
-  if (action == "where" && words.size() == 2) {
-    question.update(lock_meant(settings, words[1]));
-    return question;
-  }
-  if (words.size() < 2 || !(drains || action == "remove" || action == "move")) return std::nullopt;
-  const std::uint16_t node = whole_number(id_of_node(settings, words.back())).value_or(0);
-  if (node == 0) return std::nullopt;
-  question["node"] = node;
-  if ((drains || action == "remove") && words.size() == 2) return question;
-  if (action != "move" || words.size() != 3) return std::nullopt;
-  const std::size_t dash = words[1].find('-');
-  const auto first = whole_number(words[1].substr(0, dash));
-  const auto last = dash == std::string::npos ? first : whole_number(words[1].substr(dash + 1));
-  if (!first || !last) return std::nullopt;
-  question.update({{"first", *first}, {"last", *last}});
-  return question;
+// `word` is an id, or the name of exactly one node. 0 if it is neither.
+std::uint16_t id_of_node(const Settings& settings, const std::string& word) {
+  if (const auto id = whole_number(word)) return *id;
+  const Result<admin::Cluster> cluster = ask_admin(settings, admin::ClusterQuestion());
+  if (!cluster.ok() || std::ranges::count(cluster->nodes, word, &admin::Member::name) != 1)
+    return 0;
+  return std::ranges::find(cluster->nodes, word, &admin::Member::name)->node;
 }
 
 // A node refuses to remove a dead peer until its slots are taken over, and for a few seconds more.
 // It also needs a moment to learn that a peer has stopped. And etcd removes no member until the
 // others have been connected for five seconds.
-AdminAnswer ask_when_due(const ClusterSettings& settings, const json& question,
-                         const Report& report) {
+int remove_when_due(const ClusterSettings& settings, std::uint16_t node, const Report& report) {
   const auto began = std::chrono::steady_clock::now();
-  AdminAnswer answer = ask_admin(settings, question);
+  const auto order = for_cluster(admin::RemoveOrder{{}, node});
+  Result<admin::Removing> answer = ask_admin(settings, order);
   bool has_noted = false;
+  const auto is_too_soon = [&answer] { return fails_with(answer, ErrorCode::kTooSoon); };
   const auto may_pass = [&answer] {
-    return answer.ok() ? answer.value().contains("etcd_keeps_member")
-                       : answer.reason() == "still_there";
+    return answer.ok() ? answer->etcd_keeps_member : fails_with(answer, ErrorCode::kStillThere);
   };
-  for (int tries_left = 28; answer.reason() == "too_soon" || (may_pass() && tries_left-- > 0);) {
+  for (int tries_left = 28; is_too_soon() || (may_pass() && tries_left-- > 0);) {
     if (std::chrono::steady_clock::now() - began >= std::chrono::nanoseconds(settings.wait_ns))
       break;
-    if (answer.reason() == "too_soon" && !std::exchange(has_noted, true))
+    if (is_too_soon() && !std::exchange(has_noted, true))
       report.note("waiting until the node can be removed safely");
     std::this_thread::sleep_for(std::chrono::milliseconds(250));
-    answer = ask_admin(settings, question);
+    answer = ask_admin(settings, order);
   }
-  return answer;
+  if (!answer.ok()) return report.fail(answer.error());
+  std::string lines = with_warning(formatted("node {} is being removed", node), answer.value());
+  if (!answer->incomplete.empty())
+    lines += "\nunless that node is lost too, repeat the command at " + answer->incomplete;
+  report.answer(answer.value(), lines);
+  return kExitOk;
 }
 
-int clocks_by_admin(const ClusterSettings& settings, const Report& report) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "clocks"}});
-  if (!answer.ok()) return answer.fail(report);
-  const json& found = answer.value();
-  std::string lines = "this node  " + text(found, "stage") + "  guard " +
-                      format_duration(number(found, "guard_ns")) + "  offset from all " +
-                      format_duration(number(found, "offset_ns")) + "\nall        half width " +
-                      format_duration(number(found, "fused_half_width_ns")) + "  heard " +
-                      text(found, "voters") + "  rejected " + text(found, "rejected") +
-                      "  may be wrong " + text(found, "faulty_max");
-  for (const json& clock : member(found, "clocks")) {
-    lines += "\nnode " + text(clock, "node") + "  " + text(clock, "member") + "  " +
-             text(clock, "state") + "  stage " + text(clock, "stage") + "  verdict " +
-             text(clock, "verdict") + "  offset " + format_duration(number(clock, "offset_ns")) +
-             "  half width " + format_duration(number(clock, "half_width_ns"));
-    if (clock.contains("weight"))
-      lines += formatted("  weight {:.0f}%", 100 * clock.value("weight", 0.0));
-    if (clock.contains("round_trip_ns")) {
-      lines += "  round trip " + format_duration(number(clock, "round_trip_ns"));
-    }
-  }
-  report.result(found, lines);
-  return kExitOk;
+int order_drain(const ClusterSettings& settings, std::optional<std::int64_t> node,
+                const Report& report) {
+  const auto order = for_cluster(admin::DrainOrder{{}, node});
+  if (settings.words[0] == "drain") return tell(settings, report, order, describe_draining);
+  return tell(settings, report, admin::UndrainOrder{order}, describe_draining);
+}
+
+// These end with a node. Nothing unless every word is understood.
+std::optional<int> order_for_node(const ClusterSettings& settings, const Report& report) {
+  const std::vector<std::string>& words = settings.words;
+  const std::string& action = words[0];
+  const bool drains = action == "drain" || action == "undrain";
+  const std::size_t count = drains || action == "remove" ? 2 : (action == "move" ? 3 : 0);
+  if (drains && words.size() == 1) return order_drain(settings, std::nullopt, report);
+  const std::uint16_t node = words.size() == count ? id_of_node(settings, words.back()) : 0;
+  if (node == 0) return std::nullopt;
+  if (drains) return order_drain(settings, node, report);
+  if (action == "remove") return remove_when_due(settings, node, report);
+  const std::size_t dash = words[1].find('-');
+  const auto first = whole_number(words[1].substr(0, dash));
+  const auto last = dash == std::string::npos ? first : whole_number(words[1].substr(dash + 1));
+  if (!first || !last) return std::nullopt;
+  return tell(settings, report, admin::MoveOrder{{}, *first, *last, node},
+              [](const admin::Moving& answer) {
+                return formatted("moving {} to node {}", counted(answer.moving, "slot"), answer.to);
+              });
 }
 
 }  // namespace
 
 int cluster_command(const ClusterSettings& settings, const Report& report) {
-  if (settings.clocks && !settings.words.empty())
+  const std::vector<std::string>& words = settings.words;
+  if (settings.clocks && !words.empty())
     return report.fail(kExitUsage, "usage", "cluster --clocks takes no further word");
-  if (settings.clocks) return clocks_by_admin(settings, report);
-  if (settings.words == std::vector<std::string>{"settled"})
-    return wait_until_settled(settings, report);
-  if (settings.words == std::vector<std::string>{"rotate-key"})
-    return rotate_cluster_key(settings, report);
-  const std::optional<json> question = cluster_question(settings);
-  if (!question) {
-    return report.fail(kExitUsage, "usage",
-                       "cluster [init | add | nodes | slots | epochs | where LOCK | busiest | "
-                       "settled | drain [NODE] | "
-                       "undrain [NODE] | move FIRST[-LAST] NODE | remove NODE | rotate-key | "
-                       "compact]");
-  }
-  const AdminAnswer answer = ask_when_due(settings, *question, report);
-  if (!answer.ok()) return answer.fail(report);
-  const std::string action = settings.words.empty() ? "nodes" : settings.words[0];
-  std::string lines;
-  if (action == "nodes") lines = describe_nodes(answer.value());
-  if (action == "slots") lines = describe_slots(answer.value());
-  if (action == "remove") lines = "node " + text(answer.value(), "removing") + " is being removed";
-  const std::string node =
-      answer.value().contains("node") ? "node " + text(answer.value(), "node") : "this node";
-  if (action == "drain") {
-    lines = node +
-            " hands its slots over, and takes none until `driftlock cluster undrain`.\n"
-            "That needs etcd: stop the node only after `driftlock cluster settled --wait 60s`";
-  }
-  if (action == "undrain")
-    lines =
-        node + " takes slots again, unless `driftlock status` names a fault of its clock or disk";
-  if (action == "move")
-    lines = "moving " + counted(number(answer.value(), "moving"), "slot") + " to node " +
-            text(answer.value(), "to");
-  if (action == "where") lines = describe_owner(answer.value()) + "  for " + lock_label(*question);
-  if (action == "busiest") lines = describe_busiest(answer.value());
-  if (action == "epochs") lines = describe_epochs(answer.value());
-  if (answer.value().contains("warning")) lines += "\nwarning: " + text(answer.value(), "warning");
-  if (action == "remove" && answer.value().contains("incomplete"))
-    lines += "\nunless that node is lost too, repeat the command at " +
-             text(answer.value(), "incomplete");
-  report.result(answer.value(), lines);
-  return kExitOk;
+  if (settings.clocks) return tell(settings, report, admin::ClocksQuestion(), describe_clocks);
+  const std::string only = words.empty() ? "nodes" : (words.size() == 1 ? words[0] : "");
+  if (only == "nodes")
+    return tell(settings, report, for_cluster<admin::ClusterQuestion>(), describe_nodes);
+  if (only == "slots") return tell(settings, report, admin::ClusterQuestion(), describe_slots);
+  if (only == "epochs") return tell(settings, report, admin::ClusterQuestion(), describe_epochs);
+  if (only == "busiest") return tell(settings, report, admin::BusiestQuestion(), describe_busiest);
+  if (only == "settled") return wait_until_settled(settings, report);
+  if (only == "rotate-key") return rotate_cluster_key(settings, report);
+  if (words.size() == 2 && words[0] == "where") return tell_owner(settings, words[1], report);
+  if (const std::optional<int> code = order_for_node(settings, report)) return *code;
+  return report.fail(
+      kExitUsage, "usage",
+      "cluster [init | add | nodes | slots | epochs | where LOCK | busiest | settled "
+      "| drain [NODE] | undrain [NODE] | move FIRST[-LAST] NODE | remove NODE | "
+      "rotate-key | compact]");
 }
 
 void add_cluster_command(CommandSyntax& parent) {

@@ -2,7 +2,6 @@
 // does not wait for the holders, and so breaks mutual exclusion. It refuses a name that fits
 // several held locks, and says whose lock it took. It takes many locks only with --yes.
 #include <deque>
-#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "src/base/printable.hpp"
@@ -18,8 +17,6 @@
 namespace driftlock::cli {
 namespace {
 
-using nlohmann::json;
-
 struct ForceReleaseSettings : HoldersFilter {
   std::uint64_t token = 0;  // of the holder meant; 0: all
   bool is_confirmed = false;
@@ -27,48 +24,65 @@ struct ForceReleaseSettings : HoldersFilter {
   Nanoseconds grace_ns = kUsualGraceNs;
 };
 
-constexpr const char* kListIsCut = "the list was cut";
+struct ListedHold : admin::NamedLock {
+  std::uint64_t token = 0;
+  std::string held_by{};
+  bool only_kept = false;
+  bool stopped = false;  // its holder has stopped, and it does not stay kept
+
+  void fields(admin::Fields& f) {
+    admin::NamedLock::fields(f);
+    f("token", token, admin::kId);
+    f("held_by", held_by);
+    f("only_kept", only_kept, admin::kUnlessEmpty);
+    f("stopped", stopped, admin::kUnlessEmpty);
+  }
+};
+
+struct HoldsReleased : admin::Ordered, admin::Listing {
+  std::vector<ListedHold> holds{};
+  std::size_t released = 0;
+
+  void fields(admin::Fields& f) {
+    admin::Ordered::fields(f);
+    admin::Listing::fields(f);
+    f("holds", holds);
+    f("released", released);
+  }
+};
+
 // An order with this token releases nothing. Its refusal says what the node knows of the lock.
 constexpr std::uint64_t kNobodysToken = INT64_MAX;
 
-AdminAnswer order_release(const Settings& settings, std::uint16_t namespace_id,
-                          const std::string& key, std::uint64_t token, bool awaits_store = true) {
-  return ask_admin(settings, {{"command", "force_release"},
-                              {"scope", "cluster"},
-                              {"namespace", namespace_id},
-                              {"key", key},
-                              {"token", token},
-                              {"awaits_store", awaits_store}});
+Result<admin::Released> order_release(const Settings& settings, std::uint16_t namespace_id,
+                                      const std::string& key, std::uint64_t token,
+                                      bool awaits_store = true) {
+  const admin::HoldOrder hold{for_cluster<admin::Question>(), namespace_id, key, token};
+  return ask_admin(settings, admin::ForceReleaseOrder{hold, awaits_store});
 }
 
-int fail_unstored(const json& answer, const Report& report) {
-  return report.fail(kExitUnreachable, "not_stored", text(answer, "warning"));
+int fail_unstored(const admin::Released& answer, const Report& report) {
+  return report.fail(kExitUnreachable, "not_stored", answer.warning);
 }
 
-// One entry for each hold. A node lists a lock with all its holders, also if the client only waits.
-json holds_of(const std::string& client, const json& answer) {
-  const char* field = json::parse(client, nullptr, false).is_number() ? "client_id" : "name";
-  json holds = json::array();
-  for (const json& lock : member(answer, "locks")) {
-    for (const json& holder : member(lock, "holders")) {
-      if (!client.empty() && text(holder, field) != client) continue;
-      if (member(holder, "token") == 0) continue;  // in an order, that means all holders
-      holds.push_back({{"namespace", lock["namespace"]},
-                       {"key", lock["key"]},
-                       {"token", holder["token"]},
-                       {"held_by", name_claimant(holder)}});
-      if (is_only_kept(holder)) holds.back()["only_kept"] = true;
-      if (lock.contains("namespace_name")) holds.back()["namespace_name"] = lock["namespace_name"];
+// A node lists a lock with all its holders, also if the client only waits.
+std::vector<ListedHold> holds_of(const std::string& client, const admin::Holders& answer) {
+  const std::optional<std::uint64_t> id = client_id_in(client);
+  std::vector<ListedHold> holds;
+  for (const admin::Lock& lock : answer.locks) {
+    for (const admin::Holder& holder : lock.holders) {
+      if (!client.empty() && (id ? holder.client_id != *id : holder.name != client)) continue;
+      if (holder.token == 0) continue;  // in an order, that means all holders
+      holds.push_back({lock, holder.token, name_claimant(holder), holder.is_only_kept()});
     }
   }
   return holds;
 }
 
-std::string describe_holds(const json& holds) {
+std::string describe_holds(const std::vector<ListedHold>& holds) {
   std::string lines;
-  for (const json& hold : holds)
-    lines +=
-        lock_label(hold) + "  " + text(hold, "held_by") + "  token " + text(hold, "token") + "\n";
+  for (const ListedHold& hold : holds)
+    lines += formatted("{}  {}  token {}\n", lock_label(hold), hold.held_by, hold.token);
   return lines;
 }
 
@@ -81,43 +95,35 @@ std::string nothing_fits(const HoldersFilter& filter) {
   return words;
 }
 
-HeldLockName lock_of(const json& hold) {
-  HeldLockName lock{hold["namespace"], hold["key"]};
-  lock.tokens = {hold["token"].get<std::uint64_t>()};
-  return lock;
-}
-
-// Returns once that hold's holder has stopped, and marks the hold unless it stays kept.
-int await_holder(const ForceReleaseSettings& settings, json& hold, const Report& report) {
-  const TakenBack taken = take_back(settings, lock_of(hold), settings.grace_ns, report);
-  if (taken.kept.empty()) hold["stopped"] = true;
-  return taken.exit_code;
+HeldLockName lock_of(const ListedHold& hold) {
+  return {.namespace_id = hold.namespace_id, .key = hold.key, .tokens = {hold.token}};
 }
 
 // The holders stop side by side. A node follows only a limited number of orders, so after a refusal
 // the command waits for the oldest order, and tries again.
-int stop_holders(const ForceReleaseSettings& settings, json& result, const Report& report) {
-  std::deque<json*> ordered;
+int stop_holders(const ForceReleaseSettings& settings, HoldsReleased& result,
+                 const Report& report) {
+  std::deque<ListedHold*> ordered;
   const auto await_oldest = [&] {
-    json& oldest = *ordered.front();
+    ListedHold& oldest = *ordered.front();
     ordered.pop_front();
-    return await_holder(settings, oldest, report);
+    const TakenBack taken = take_back(settings, lock_of(oldest), settings.grace_ns, report);
+    oldest.stopped = taken.kept.empty();
+    return taken.exit_code;
   };
-  const bool is_complete = !result.contains("incomplete") || result["incomplete"] == kListIsCut;
-  for (json& hold : result["holds"]) {
-    if (hold.contains("only_kept") && is_complete) continue;
+  for (ListedHold& hold : result.holds) {
+    if (hold.only_kept && result.incomplete.empty()) continue;
     const auto order = [&] {
-      return order_take_back(settings, lock_of(hold), hold["token"], settings.grace_ns);
+      return order_take_back(settings, lock_of(hold), hold.token, settings.grace_ns);
     };
-    AdminAnswer begun = order();
-    while (begun.reason() == "not_held" && !ordered.empty() &&
+    Result<admin::Begun> begun = order();
+    while (fails_with(begun, ErrorCode::kNotHeld) && !ordered.empty() &&
            has_holder(settings, lock_of(hold))) {
       if (const int code = await_oldest(); code != kExitOk) return code;
       begun = order();
     }
-    if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
-      return begun.fail(report);
-    if (begun.ok()) result["done_at"] = member(begun.value(), "done_at");
+    if (!may_go_on_after(begun)) return report.fail(begun.error());
+    if (begun.ok()) result.done_at = begun->done_at;
     ordered.push_back(&hold);
   }
   while (!ordered.empty()) {
@@ -126,62 +132,65 @@ int stop_holders(const ForceReleaseSettings& settings, json& result, const Repor
   return kExitOk;
 }
 
+std::string with_rest(const HoldsReleased& result, const std::string& lines,
+                      const std::string& nothing = "") {
+  return with_unknown(result, lines, nothing) +
+         (result.truncated ? "\nthere may be more: the list was cut" : "");
+}
+
 // Each order names a token, so a lock that has got another holder meanwhile is left alone. The
 // releases are stored in batches, so only a second round of orders waits for the store.
-int release_holds(const ForceReleaseSettings& settings, json result, const Report& report) {
+int release_holds(const ForceReleaseSettings& settings, HoldsReleased result,
+                  const Report& report) {
   if (const int code = settings.is_immediate ? kExitOk : stop_holders(settings, result, report);
       code != kExitOk)
     return code;
-  json released = json::array();
-  for (const json& hold : result["holds"]) {
-    if (!hold.contains("stopped")) {
-      const AdminAnswer answer =
-          order_release(settings, hold["namespace"], hold["key"], hold["token"], false);
-      if (answer.reason() == "not_held") continue;
+  std::vector<ListedHold> released;
+  for (const ListedHold& hold : result.holds) {
+    if (!hold.stopped) {
+      const auto answer = order_release(settings, hold.namespace_id, hold.key, hold.token, false);
+      if (fails_with(answer, ErrorCode::kNotHeld)) continue;
       if (!answer.ok() && !released.empty())
         report.note("stopped after these holds were released:\n" + describe_holds(released));
-      if (!answer.ok()) return answer.fail(report);
-      if (answer.value().contains("done_at")) result["done_at"] = answer.value()["done_at"];
+      if (!answer.ok()) return report.fail(answer.error());
+      result.done_at = answer->done_at;
     }
     released.push_back(hold);
   }
-  for (const json& hold : released) {
-    const AdminAnswer answer =
-        order_release(settings, hold["namespace"], hold["key"], kNobodysToken);
-    if (answer.reason() == "not_held") continue;
+  for (const ListedHold& hold : released) {
+    const auto answer = order_release(settings, hold.namespace_id, hold.key, kNobodysToken);
+    if (fails_with(answer, ErrorCode::kNotHeld)) continue;
     report.note("these holds were released:\n" + describe_holds(released));
-    return answer.ok() ? fail_unstored(answer.value(), report) : answer.fail(report);
+    return answer.ok() ? fail_unstored(answer.value(), report) : report.fail(answer.error());
   }
-  std::string lines = describe_holds(released) + "released: " + std::to_string(released.size()) +
-                      " of " + std::to_string(result["holds"].size());
-  if (released.size() != result["holds"].size()) lines += "; the others had ended or were moving";
-  result.update({{"released", released.size()}, {"holds", released}});
-  report.result(result, with_unknown(result, lines, ""));
-  return result.contains("incomplete") ? kExitRefused : kExitOk;
+  std::string lines = describe_holds(released) +
+                      formatted("released: {} of {}", released.size(), result.holds.size());
+  if (released.size() != result.holds.size()) lines += "; the others had ended or were moving";
+  result.released = released.size();
+  result.holds = std::move(released);
+  report.answer(result, with_rest(result, lines));
+  return result.is_complete() ? kExitOk : kExitRefused;
 }
 
 int release_many(ForceReleaseSettings settings, const Report& report) {
   if (!settings.key.empty() || settings.token != 0)
     return report.fail(kExitUsage, "usage", "--prefix and --client take no name and no --token");
   settings.limit = UINT32_MAX;
-  const AdminAnswer answer = ask_holders(settings);
-  if (!answer.ok()) return answer.fail(report);
-  const json holds = holds_of(settings.of_client, answer.value());
-  for (const json& hold : holds) {
-    if (!settings.of_client.empty() || hold["namespace"] == settings.namespace_id) continue;
+  const Result<admin::Holders> answer = ask_holders(settings);
+  if (!answer.ok()) return report.fail(answer.error());
+  HoldsReleased result{{}, answer.value(), holds_of(settings.of_client, answer.value())};
+  for (const ListedHold& hold : result.holds) {
+    if (!settings.of_client.empty() || hold.namespace_id == settings.namespace_id) continue;
     return report.fail(kExitRefused, "ambiguous",
                        "nothing was released: give the namespace with -n, since the prefix fits " +
                            lock_label(hold));
   }
-  json result{{"holds", holds}, {"released", 0}};
-  if (member(answer.value(), "truncated") == true) result["incomplete"] = kListIsCut;
-  if (answer.value().contains("incomplete")) result["incomplete"] = answer.value()["incomplete"];
-  if (holds.empty())
-    return report.fail(kExitRefused, "not_held", with_unknown(result, "", nothing_fits(settings)));
+  if (result.holds.empty())
+    return report.fail(kExitRefused, "not_held", with_rest(result, "", nothing_fits(settings)));
   if (settings.is_confirmed) return release_holds(settings, std::move(result), report);
   const std::string advice = "nothing was released; with --yes the command takes the above, " +
-                             std::to_string(holds.size()) + " in all";
-  report.result(result, with_unknown(result, describe_holds(holds) + advice, ""));
+                             std::to_string(result.holds.size()) + " in all";
+  report.answer(result, with_rest(result, describe_holds(result.holds) + advice));
   return kExitRefused;
 }
 
@@ -189,17 +198,17 @@ int release_many(ForceReleaseSettings settings, const Report& report) {
 int release_lock(const ForceReleaseSettings& settings, const HeldLockName& lock,
                  const std::vector<std::uint64_t>& tokens, const Report& report) {
   const bool has_waited = !settings.is_immediate && !lock.tokens.empty();
-  json result = json::object();
+  LockReleased result{{}, 0, lock.namespace_id, lock.key, lock.holders};
   for (const std::uint64_t token : tokens) {
-    const AdminAnswer answer = order_release(settings, lock.namespace_id, lock.key, token);
-    if (has_waited && answer.reason() == "not_held") continue;
-    if (!answer.ok()) return answer.fail(report);
-    if (answer.value().contains("warning")) return fail_unstored(answer.value(), report);
-    result = answer.value();
+    const auto answer = order_release(settings, lock.namespace_id, lock.key, token);
+    if (has_waited && fails_with(answer, ErrorCode::kNotHeld)) continue;
+    if (!answer.ok()) return report.fail(answer.error());
+    if (!answer->warning.empty()) return fail_unstored(answer.value(), report);
+    result.done_at = answer->done_at;
+    result.released = answer->released;
   }
-  if (has_waited) result["released"] = lock.tokens.size();
-  result.update({{"namespace", lock.namespace_id}, {"key", lock.key}, {"held_by", lock.holders}});
-  report.result(result, "released " + lock.name() +
+  if (has_waited) result.released = lock.tokens.size();
+  report.answer(result, "released " + lock.name() +
                             (lock.holders.empty() ? "" : ", which was held by " + lock.holders));
   return kExitOk;
 }

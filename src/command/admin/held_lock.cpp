@@ -1,7 +1,5 @@
 #include "src/command/admin/held_lock.hpp"
 
-#include <nlohmann/json.hpp>
-
 #include "src/client/blocking/client.hpp"
 #include "src/command/admin/holders.hpp"
 #include "src/command/admin/phrases.hpp"
@@ -10,23 +8,20 @@
 namespace driftlock::cli {
 namespace {
 
-using nlohmann::json;
-
 // Adds the held locks that `named` fits.
-void add_held(const SearchSettings& named, std::uint64_t token, const json& answer,
+void add_held(const SearchSettings& named, std::uint64_t token, const admin::Holders& answer,
               std::vector<HeldLockName>& found) {
-  for (const json& lock : member(answer, "locks")) {
+  for (const admin::Lock& lock : answer.locks) {
     std::vector<std::string> holders;
     std::vector<std::uint64_t> tokens;
-    for (const json& holder : member(lock, "holders")) {
-      if (token != 0 && member(holder, "token") != token) continue;
-      holders.push_back(name_claimant(holder) + " with token " + text(holder, "token"));
-      tokens.push_back(holder.value("token", std::uint64_t{0}));
+    for (const admin::Holder& holder : lock.holders) {
+      if (token != 0 && holder.token != token) continue;
+      holders.push_back(name_claimant(holder) + " with token " + std::to_string(holder.token));
+      tokens.push_back(holder.token);
     }
-    const auto space = static_cast<std::uint16_t>(number(lock, "namespace"));
     if (!holders.empty())
-      found.push_back({space, named.key, space == named.namespace_id, joined(holders, ", "),
-                       lock.value("namespace_name", ""), tokens});
+      found.push_back({lock.namespace_id, named.key, lock.namespace_id == named.namespace_id,
+                       joined(holders, ", "), lock.namespace_name, tokens});
   }
 }
 
@@ -44,14 +39,14 @@ int refuse_ambiguous(const SearchSettings& settings, const std::vector<HeldLockN
 
 }  // namespace
 
-AdminAnswer ask_all_holders(const Settings& settings, json question) {
+Result<admin::Holders> ask_all_holders(const Settings& settings, const admin::LockSearch& search) {
   constexpr int kLimitMax = 100'000;
-  for (int limit = 100; limit <= kLimitMax; limit *= 10) {
-    question["limit"] = limit;
-    AdminAnswer answer = ask_admin(settings, question);
-    if (!answer.ok() || member(answer.value(), "truncated") != true) return answer;
+  admin::HoldersQuestion question{search};
+  for (question.limit = 100; question.limit <= kLimitMax; question.limit *= 10) {
+    Result<admin::Holders> answer = ask_admin(settings, question);
+    if (!answer.ok() || !answer->truncated) return answer;
   }
-  return {Error{"the lock has more holders than a node can list"}, kExitRefused, "too_many"};
+  return Error{"the lock has more holders than a node can list", ErrorCode::kTooMany};
 }
 
 FoundLock find_held_lock(const SearchSettings& settings, std::uint64_t token,
@@ -60,8 +55,8 @@ FoundLock find_held_lock(const SearchSettings& settings, std::uint64_t token,
     return {{}, report.fail(kExitUsage, "usage", checked.error().message)};
   std::vector<HeldLockName> found;
   for (const SearchSettings& each : readings_of(settings)) {
-    const AdminAnswer answer = ask_all_holders(settings, question_for("holders", each));
-    if (!answer.ok()) return {{}, answer.fail(report)};
+    const Result<admin::Holders> answer = ask_all_holders(settings, search_of(each));
+    if (!answer.ok()) return {{}, report.fail(answer.error())};
     add_held(each, token, answer.value(), found);
   }
   if (found.size() > 1 || (found.size() == 1 && !found[0].is_meant))

@@ -1,5 +1,6 @@
 // `driftlock history`: who held a lock when, and how that ended.
 #include <algorithm>
+#include <cmath>
 #include <ctime>
 #include <map>
 #include "src/base/printable.hpp"
@@ -15,9 +16,8 @@ namespace {
 struct HistorySettings : SearchSettings {
   std::string at;
   std::string since;
+  std::string until;
 };
-
-using nlohmann::json;
 
 // The UNIX time of a date, and what follows it: nothing, or a zone.
 std::optional<std::time_t> seconds_of(std::tm fields, const std::string& zone) {
@@ -80,58 +80,51 @@ std::optional<Interval> parse_moment(std::string given) {
   return std::nullopt;
 }
 
-Nanoseconds middle_of(const json& time) {
-  const Nanoseconds earliest_ns = number(time, "earliest_ns");
-  return earliest_ns + (time.value("latest_ns", earliest_ns) - earliest_ns) / 2;
+Nanoseconds middle_of(const admin::TimeSpan& time) {
+  const Nanoseconds earliest_ns = time.earliest_ns.value_or(0);
+  return earliest_ns + (time.latest_ns.value_or(earliest_ns) - earliest_ns) / 2;
+}
+
+std::string reason_of(const admin::PastClaim& claim) {
+  std::string reason = printable(claim.reason);
+  std::ranges::replace(reason, '_', ' ');
+  return reason;
 }
 
 class HistoryText {
  public:
-  explicit HistoryText(const json& answer) : tai_offset_ns_(number(answer, "tai_offset_ns")) {}
+  explicit HistoryText(Nanoseconds tai_offset_ns) : tai_offset_ns_(tai_offset_ns) {}
 
-  [[nodiscard]] std::string of_hold(const json& hold) const {
-    const json began = member(hold, "began");
-    const bool is_run = number(hold, "count") > 1;
-    const Nanoseconds waited_ns = number(hold, "waited_us") * kMicrosecond;
-    std::vector<std::string> nodes;
-    for (const json& node : member(hold, "nodes")) nodes.push_back(node.dump());
-    return joined({date(middle_of(began)) + (hold.contains("may_be_older") ? " or earlier" : ""),
-                   lock_label(hold), name_claimant(hold)},
-                  "  ") +
-           "\n  " +
-           joined(
-               {is_run ? text(hold, "count") + " short holds" : "",
-                resumptions(hold) + ending(hold), text(hold, "mode"),
-                is_run ? "tokens " + text(hold, "token") + " to " + text(hold, "last_token")
-                       : "token " + text(hold, "token"),
-                !hold.contains("waited_us") ? "wait unknown"
-                : waited_ns == 0
-                    ? "did not wait"
-                    : (is_run ? "waited up to " : "waited ") + format_duration(waited_ns),
-                nodes.empty()
-                    ? ""
-                    : (nodes.size() == 1 ? "node " : "moved from node ") + joined(nodes, " to "),
-                began.contains("latest_ns")
-                    ? "clock +-" + format_duration(middle_of(began) - number(began, "earliest_ns"))
-                    : "the clock was LOST"},
-               ", ");
+  [[nodiscard]] std::string of_hold(const admin::PastClaim& hold) const {
+    const bool is_run = hold.count > 1U;
+    const std::string token = std::to_string(hold.token.value_or(0));
+    const std::string wait = format_duration(hold.waited_us.value_or(0) * kMicrosecond);
+    const Nanoseconds error_ns = middle_of(hold.began) - hold.began.earliest_ns.value_or(0);
+    return heading(hold) + "\n  " +
+           joined({is_run ? formatted("{} short holds", *hold.count) : "",
+                   resumptions(hold.suspensions) + ending(hold), hold.mode,
+                   is_run ? formatted("tokens {} to {}", token, hold.last_token.value_or(0))
+                          : "token " + token,
+                   !hold.waited_us       ? "wait unknown"
+                   : hold.waited_us == 0 ? "did not wait"
+                                         : (is_run ? "waited up to " : "waited ") + wait,
+                   hold.nodes.empty() ? ""
+                                      : (hold.nodes.size() == 1 ? "node " : "moved from node ") +
+                                            list_nodes(hold.nodes, " to "),
+                   hold.began.latest_ns ? "clock +-" + format_duration(error_ns)
+                                        : "the clock was LOST"},
+                  ", ");
   }
 
-  [[nodiscard]] std::string of_failed_wait(const json& wait) const {
-    std::string reason = shown(wait, "reason");
-    std::ranges::replace(reason, '_', ' ');
-    return joined({date(middle_of(member(wait, "began"))), lock_label(wait), name_claimant(wait)},
-                  "  ") +
-           formatted("\n  waited {} in vain ({}), {}",
-                     format_duration(number(wait, "waited_us") * kMicrosecond), reason,
-                     text(wait, "mode"));
+  [[nodiscard]] std::string of_failed_wait(const admin::PastClaim& wait) const {
+    return heading(wait) + formatted("\n  waited {} in vain ({}), {}",
+                                     format_duration(wait.waited_us.value_or(0) * kMicrosecond),
+                                     reason_of(wait), wait.mode);
   }
 
-  [[nodiscard]] std::string of_gap(const json& gap) const {
-    return "gap " +
-           (gap.contains("earliest_ns") ? "from " + date(number(gap, "earliest_ns")) + " " : "") +
-           "until " + (gap.contains("latest_ns") ? date(number(gap, "latest_ns")) : "now") + ": " +
-           shown(gap, "text");
+  [[nodiscard]] std::string of_gap(const admin::Gap& gap) const {
+    return "gap " + (gap.earliest_ns ? "from " + date(*gap.earliest_ns) + " " : "") + "until " +
+           (gap.latest_ns ? date(*gap.latest_ns) : "now") + ": " + printable(gap.text);
   }
 
  private:
@@ -145,87 +138,93 @@ class HistoryText {
                      fields.tm_zone);
   }
 
-  [[nodiscard]] static std::string resumptions(const json& hold) {
-    const auto count = number(hold, "suspensions");
+  [[nodiscard]] std::string heading(const admin::PastClaim& claim) const {
+    return joined({date(middle_of(claim.began)) + (claim.may_be_older ? " or earlier" : ""),
+                   lock_label(claim), name_claimant(claim)},
+                  "  ");
+  }
+
+  [[nodiscard]] static std::string resumptions(std::uint32_t count) {
     if (count <= 1) return count == 0 ? "" : "resumed once, ";
     return "resumed " + std::to_string(count) + " times, ";
   }
 
-  [[nodiscard]] std::string ending(const json& hold) const {
-    if (!hold.contains("ended")) return "still held";
-    const json ended = member(hold, "ended");
-    std::string reason = hold.contains("reason") ? shown(hold, "reason") : "";
-    std::ranges::replace(reason, '_', ' ');
-    if (hold.contains("cause")) reason += ": " + shown(hold, "cause");
-    if (hold.contains("successor")) reason += "; the lock went to " + shown(hold, "successor");
-    const std::string state = text(hold, "state") + (reason.empty() ? "" : " (" + reason + ")");
+  [[nodiscard]] std::string ending(const admin::PastClaim& hold) const {
+    if (!hold.ended) return "still held";
+    std::string reason = reason_of(hold);
+    if (!hold.cause.empty()) reason += ": " + printable(hold.cause);
+    if (!hold.successor.empty()) reason += "; the lock went to " + printable(hold.successor);
+    const std::string state = hold.state + (reason.empty() ? "" : " (" + reason + ")");
     const Nanoseconds length_ns =
-        std::max<Nanoseconds>(middle_of(ended) - middle_of(member(hold, "began")), 0);
+        std::max<Nanoseconds>(middle_of(*hold.ended) - middle_of(hold.began), 0);
     const char* format = length_ns < 3600 * kSecond ? "%T" : "%F %T";
-    if (state != "unknown" && state != "moved" && ended.contains("latest_ns"))
-      return state + " at " + date(middle_of(ended), format) + " after " +
+    if (state != "unknown" && state != "moved" && hold.ended->latest_ns)
+      return state + " at " + date(middle_of(*hold.ended), format) + " after " +
              format_duration(length_ns);
     return (state == "unknown" ? "end unknown" : state) + ", held until " +
-           date(number(ended, "earliest_ns"), format) + " or later";
+           date(hold.ended->earliest_ns.value_or(0), format) + " or later";
   }
 
   const Nanoseconds tai_offset_ns_;
 };
 
-std::string describe_history(const json& found) {
-  const HistoryText words(found);
+std::string describe_history(const admin::History& found) {
+  const HistoryText words(found.tai_offset_ns);
   std::multimap<Nanoseconds, std::string> in_order;
-  for (const json& gap : member(found, "gaps"))
-    in_order.emplace(gap.value("earliest_ns", number(gap, "latest_ns")), words.of_gap(gap));
-  const bool is_loading = found.contains("loading");
-  const json none;
-  const json& holds = found.contains("holds") ? found["holds"] : none;  // too long for a copy
-  if (!is_loading && holds.empty()) {
+  for (const admin::Gap& gap : found.gaps)
+    in_order.emplace(gap.earliest_ns.value_or(gap.latest_ns.value_or(0)), words.of_gap(gap));
+  if (!found.loading && found.holds.empty()) {
     in_order.emplace(kNever, in_order.empty()
                                  ? "there was no such hold at that time"
                                  : "no such hold is recorded; what happened in a gap is unknown");
   }
-  for (const json& hold : holds)
-    in_order.emplace(middle_of(member(hold, "began")), words.of_hold(hold));
-  for (const json& wait : member(found, "failed_waits"))
-    in_order.emplace(middle_of(member(wait, "began")), words.of_failed_wait(wait));
+  for (const admin::PastClaim& hold : found.holds)
+    in_order.emplace(middle_of(hold.began), words.of_hold(hold));
+  for (const admin::PastClaim& wait : found.failed_waits)
+    in_order.emplace(middle_of(wait.began), words.of_failed_wait(wait));
   std::vector<std::string> lines{
-      member(found, "truncated") == true ? "... there are earlier holds: --limit and --at show them"
-                                         : "",
-      member(found, "waits_truncated") == true
-          ? "... there are earlier waits that failed: --limit and --at show them"
+      found.truncated ? "... there are earlier holds: --limit and --until show them" : "",
+      found.waits_truncated
+          ? "... there are earlier waits that failed: --limit and --until show them"
           : ""};
   for (const auto& [at_ns, line] : in_order) lines.push_back(line);
-  if (found.contains("incomplete"))
-    lines.push_back(shown(found, "incomplete") +
-                    (is_loading ? "" : "; copies of its records were used"));
+  if (!found.incomplete.empty())
+    lines.push_back(printable(found.incomplete) +
+                    (found.loading ? "" : "; copies of its records were used"));
   return joined(lines, "\n");
+}
+
+Result<Interval> moment_of(const std::string& option, const std::string& given) {
+  const std::optional<Interval> at = parse_moment(given);
+  if (!at) {
+    return Error{option + " \"" + printable(given) +
+                     "\" is no time such as 03:12, \"yesterday 03:12\", "
+                     "\"2026-03-02 03:12:45.5\", 2026-03-02T03:12Z or \"10m ago\"",
+                 ErrorCode::kUsage};
+  }
+  if (at->earliest / kSecond > std::time(nullptr))
+    return Error{option + " " + printable(given) + " is in the future", ErrorCode::kUsage};
+  return *at;
 }
 
 }  // namespace
 
 int history_command(const HistorySettings& settings, const Report& report) {
-  json question = question_for("history", settings);
-  if (!settings.at.empty() && !settings.since.empty())
-    return report.fail(kExitUsage, "usage", "give either --at or --since");
-  if (const std::string given = settings.at + settings.since; !given.empty()) {
-    const std::string option = settings.at.empty() ? "--since " : "--at ";
-    const std::optional<Interval> at = parse_moment(given);
-    if (!at) {
-      return report.fail(kExitUsage, "usage",
-                         option + "\"" + printable(given) +
-                             "\" is no time such as 03:12, \"yesterday 03:12\", "
-                             "\"2026-03-02 03:12:45.5\", 2026-03-02T03:12Z or \"10m ago\"");
-    }
-    if (at->earliest / kSecond > std::time(nullptr))
-      return report.fail(kExitUsage, "usage", option + printable(given) + " is in the future");
-    question["from_unix_ms"] = at->earliest / kMillisecond;
-    if (settings.since.empty()) question["to_unix_ms"] = at->latest / kMillisecond;
+  if (!settings.at.empty() && !(settings.since + settings.until).empty())
+    return report.fail(kExitUsage, "usage", "give either --at or --since and --until");
+  admin::HistoryQuestion question{search_of(settings)};
+  for (const auto& [option, given] : {std::pair<std::string, std::string>("--at", settings.at),
+                                      {"--since", settings.since},
+                                      {"--until", settings.until}}) {
+    if (given.empty()) continue;
+    const Result<Interval> at = moment_of(option, given);
+    if (!at.ok()) return report.fail(at.error());
+    if (option != "--until") question.from_unix_ms = at->earliest / kMillisecond;
+    if (option != "--since") question.to_unix_ms = at->latest / kMillisecond;
   }
-  AdminAnswer answer = ask_about_lock(settings, question, "holds");
-  if (!answer.ok()) return answer.fail(report);
-  const std::string described = report.json() ? "" : describe_history(answer.value());
-  report.result(answer.take(), described);
+  const Result<admin::History> answer = ask_about_lock(settings, question, &admin::History::holds);
+  if (!answer.ok()) return report.fail(answer.error());
+  report.answer(answer.value(), report.json() ? "" : describe_history(answer.value()));
   return kExitOk;
 }
 
@@ -236,6 +235,7 @@ void add_history_command(CommandSyntax& parent) {
   line.option("--at", own.at,
               R"(holds at that time: 03:12, "yesterday 03:12", "2026-03-02 03:12:45", "10m ago")");
   line.option("--since", own.since, "holds from that time on");
+  line.option("--until", own.until, "holds that had begun by that time");
   line.option("--limit", own.limit, "the newest holds shown [100]").between(1, 10'000);
   add_search_options(line, own);
 }

@@ -3,8 +3,8 @@
 #include "src/command/admin/holders.hpp"
 
 #include <nlohmann/json.hpp>
-#include <set>
 #include <thread>
+#include <unordered_set>
 
 #include "hw/client/election.hpp"
 #include "hw/client/udp_transport.hpp"
@@ -31,24 +31,35 @@ struct WatchSettings : Settings {
 
 using nlohmann::json;
 
-std::string describe_holder(const json& holder) {
-  std::string line = "\n  " + name_claimant(holder) + "  session " + text(holder, "session_id") +
-                     "  token " + text(holder, "token") +
-                     (holder.contains("may_be_older") ? "  held at least " : "  held ") +
-                     format_duration(number(holder, "since_ms") * kMillisecond);
-  const bool is_suspended = text(holder, "kept_for") == "suspended holder";
-  if (is_suspended) line += "  suspended";
-  if (is_suspended && !holder.contains("kept_until_ns")) return line;
-  line += (holder.contains("kept_until_ns") ? "  kept for " : "  lease ends in ") +
-          format_duration(number(holder, "remaining_ms") * kMillisecond);
-  if (text(holder, "kept_for") == "group") line += "  kept for a group that waits for other locks";
-  if (text(holder, "kept_for") == "early grant") line += "  granted early, not known to be used";
-  return line;
+void describe_holder(const admin::Holder& holder, std::string& lines) {
+  using enum admin::KeptFor;
+  lines += formatted("\n  {}  session {}  token {}  held {}{}", name_claimant(holder),
+                     holder.session_id, holder.token, holder.may_be_older ? "at least " : "",
+                     format_duration(holder.since_ms * kMillisecond));
+  if (holder.kept_for == kSuspendedHolder) lines += "  suspended";
+  if (holder.kept_for == kSuspendedHolder && holder.kept_until_ns == 0) return;
+  if (holder.remaining_ms) {
+    lines += holder.kept_until_ns != 0 ? "  kept for " : "  lease ends in ";
+    lines += format_duration(*holder.remaining_ms * kMillisecond);
+  }
+  if (holder.kept_for == kGroup) lines += "  kept for a group that waits for other locks";
+  if (holder.kept_for == kEarlyGrant) lines += "  granted early, not known to be used";
 }
 
-std::string describe_wait(const json& wait) {
-  return "\n  waiting: " + name_claimant(wait) + "  session " + text(wait, "session_id") +
-         "  for " + format_duration(number(wait, "waited_ms") * kMillisecond);
+void describe_claims(const admin::Lock& lock, std::string& lines) {
+  lines += formatted("{}{}  {}  waiting {}", lines.empty() ? "" : "\n", lock_label(lock), lock.mode,
+                     lock.waiters);
+  if (lock.node != 0) lines += "  at node " + std::to_string(lock.node);
+  if (lock.permits_max != 0) lines += "  size " + std::to_string(lock.permits_max);
+  if (lock.expected_wait_ns != 0)
+    lines += "  expected wait " + format_duration(lock.expected_wait_ns);
+  if (lock.rising == true) lines += "  contention is rising";
+  for (const admin::Holder& holder : lock.holders) describe_holder(holder, lines);
+  if (!lock.queue) return;
+  for (const admin::Waiter& waiter : *lock.queue) {
+    lines += formatted("\n  waiting: {}  session {}  for {}", name_claimant(waiter),
+                       waiter.session_id, format_duration(waiter.waited_ms * kMillisecond));
+  }
 }
 
 // Nodes list a client's locks by their keys, and the key of a long name keeps only its beginning.
@@ -128,16 +139,15 @@ int own_locks(const HoldersSettings& settings, const Report& report) {
   if (lines.empty())
     lines = holds_any ? "this client holds no such lock" : "this client holds nothing";
   if (is_cut) lines += "\n... there are more: --limit shows more, --skip shows later ones";
-  report.result({{"locks", found}, {"truncated", is_cut}}, lines);
+  report.result({{"locks", found}, {"truncated", is_cut}, {"complete", !is_cut}}, lines);
   return kExitOk;
 }
 
-json holders_question(const HoldersFilter& settings) {
-  json question = question_for("holders", settings);
-  if (settings.waiting) question["waiting"] = true;
-  if (!settings.key.empty()) question["queues"] = true;
-  if (!settings.prefix.empty()) question["prefix"] = settings.prefix;
-  if (settings.skip != 0) question["skip"] = settings.skip;
+admin::HoldersQuestion holders_question(const HoldersFilter& settings) {
+  admin::HoldersQuestion question{search_of(settings)};
+  question.prefix = settings.prefix;
+  question.waiting = settings.waiting;
+  question.queues = !settings.key.empty();
   return question;
 }
 
@@ -196,32 +206,32 @@ std::string describe_change(const std::string& key, const Result<LockClaims>& cl
 
 // A node answers one question at a time, and its peers must answer within seconds. So a long list
 // is asked for in pages. They have each lock that stays at its node meanwhile.
-AdminAnswer ask_holders(const HoldersFilter& settings) {
+Result<admin::Holders> ask_holders(const HoldersFilter& settings) {
   constexpr std::uint32_t kPageLocks = 1000;
-  json question = holders_question(settings);
+  admin::HoldersQuestion question = holders_question(settings);
   const std::size_t wanted = std::size_t{settings.skip} + settings.limit;
   if (wanted <= kPageLocks || !settings.key.empty())
-    return ask_about_lock(settings, question, "locks");
-  question.update({{"limit", kPageLocks}, {"skip", 0}, {"skips", json::object()}});
-  json whole{{"locks", json::array()}};
-  std::set<std::string> seen;
+    return ask_about_lock(settings, question, &admin::Holders::locks);
+  question.limit = kPageLocks;
+  question.skip = 0;
+  question.skips.emplace();
+  admin::Holders whole;
+  std::unordered_set<std::string> seen;
   for (bool goes_on = true; goes_on;) {
-    AdminAnswer answer = ask_admin(settings, question);
-    if (!answer.ok()) return answer;
-    json page = answer.take();
-    for (json& lock : page["locks"]) {
-      const bool is_new = seen.insert(text(lock, "namespace") + ":" + text(lock, "key")).second;
+    Result<admin::Holders> page = ask_admin(settings, question);
+    if (!page.ok()) return page;
+    for (admin::Lock& lock : page->locks) {
+      const bool is_new = seen.insert(std::to_string(lock.namespace_id) + ":" + lock.key).second;
       if (is_new && seen.size() > settings.skip && seen.size() <= wanted)
-        whole["locks"].push_back(std::move(lock));
+        whole.locks.push_back(std::move(lock));
     }
-    goes_on =
-        page["truncated"] == true && seen.size() < wanted && page["skips"] != question["skips"];
-    question["skips"] = page["skips"];
-    if (seen.size() > wanted) page["truncated"] = true;
-    for (const char* field : {"locks", "skips"}) page.erase(field);
-    whole.update(page);
+    goes_on = page->truncated && seen.size() < wanted && page->skips != question.skips;
+    question.skips = page->skips;
+    whole.truncated = page->truncated || seen.size() > wanted;
+    if (!page->incomplete.empty()) whole.incomplete = page->incomplete;
+    whole.deadlocks = page->deadlocks;
   }
-  return {std::move(whole), kExitOk, ""};
+  return whole;
 }
 
 std::string describe_claimant(const Claimant& claimant) {
@@ -235,28 +245,20 @@ std::string describe_claimant(const Claimant& claimant) {
 
 int holders_command(const HoldersSettings& settings, const Report& report) {
   if (settings.by_protocol) return own_locks(settings, report);
-  const AdminAnswer answer = ask_holders(settings);
-  if (!answer.ok()) return answer.fail(report);
+  const Result<admin::Holders> answer = ask_holders(settings);
+  if (!answer.ok()) return report.fail(answer.error());
   std::string lines;
-  for (const json& lock : member(answer.value(), "locks")) {
-    if (!lines.empty()) lines += "\n";
-    lines += lock_label(lock) + "  " + text(lock, "mode") + "  waiting " + text(lock, "waiters") +
-             (lock.contains("node") ? "  at node " + text(lock, "node") : "");
-    if (lock.contains("permits_max")) lines += "  size " + text(lock, "permits_max");
-    if (lock.contains("expected_wait_ns"))
-      lines += "  expected wait " + format_duration(number(lock, "expected_wait_ns"));
-    if (member(lock, "rising") == true) lines += "  contention is rising";
-    for (const json& holder : member(lock, "holders")) lines += describe_holder(holder);
-    for (const json& wait : member(lock, "queue")) lines += describe_wait(wait);
+  for (const admin::Lock& lock : answer->locks) {
+    if (!report.json()) describe_claims(lock, lines);
   }
   lines = with_unknown(answer.value(), lines, nothing_found(settings));
   lines += describe_deadlocks(answer.value());
-  if (text(answer.value(), "truncated") == "true") {
+  if (answer->truncated) {
     lines +=
         "\n... there are more: --limit shows more, --skip shows later ones, and a name, "
         "--prefix or --client filters them";
   }
-  report.result(answer.value(), lines);
+  report.answer(answer.value(), lines);
   return kExitOk;
 }
 

@@ -8,10 +8,9 @@ namespace driftlock::cli {
 
 struct HoldersFilter : SearchSettings {
   std::string prefix;
-  std::uint32_t skip = 0;
   bool waiting = false;
 };
 
-[[nodiscard]] AdminAnswer ask_holders(const HoldersFilter& settings);
+[[nodiscard]] Result<admin::Holders> ask_holders(const HoldersFilter& settings);
 
 }  // namespace driftlock::cli

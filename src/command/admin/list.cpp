@@ -42,7 +42,8 @@ int list_command(const ListSettings& settings, const Report& report) {
                      {"suspended", lock.is_suspended}});
     lines += (lines.empty() ? "" : "\n") + describe_in_use(lock);
   }
-  report.result({{"locks", found}}, lines.empty() ? "no such lock is held or waited for" : lines);
+  report.result({{"locks", found}, {"complete", true}},
+                lines.empty() ? "no such lock is held or waited for" : lines);
   return kExitOk;
 }
 

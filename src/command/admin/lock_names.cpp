@@ -3,6 +3,7 @@
 #include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "src/answers/tenants.hpp"
 #include "src/base/printable.hpp"
 
 namespace driftlock::cli {
@@ -56,18 +57,22 @@ std::optional<SearchSettings> read_as_printed(const SearchSettings& settings) {
   return read;
 }
 
+void keep_limits(const admin::Listing& earlier, admin::Listing& later) {
+  later.truncated = later.truncated || earlier.truncated;
+  if (later.incomplete.empty()) later.incomplete = earlier.incomplete;
+}
+
 }  // namespace
 
 Result<std::uint16_t> namespace_named(const Settings& settings, const std::string& name) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "namespaces"}});
+  const auto answer = ask_admin(settings, admin::NamespacesQuestion());
   if (!answer.ok()) {
     return Error{"give the number of the namespace " + name +
                  ", since the nodes do not tell its name: " + answer.error().message};
   }
   std::vector<std::uint16_t> found;
-  for (const nlohmann::json& each : member(answer.value(), "namespaces")) {
-    if (member(each, "namespace_name") == name)
-      found.push_back(static_cast<std::uint16_t>(number(each, "namespace")));
+  for (const admin::Namespace& each : answer->namespaces) {
+    if (each.namespace_name == name) found.push_back(each.namespace_id);
   }
   if (found.size() == 1) return found.front();
   return Error{(found.empty() ? "no namespace is named " : "several namespaces are named ") + name +
@@ -89,30 +94,18 @@ std::vector<SearchSettings> readings_of(const SearchSettings& settings) {
   return readings;
 }
 
-AdminAnswer ask_about_lock(const SearchSettings& settings, nlohmann::json question,
-                           const char* list) {
-  nlohmann::json whole;
-  const std::vector<SearchSettings> readings = readings_of(settings);
-  for (const SearchSettings& reading : readings) {
-    if (!whole.is_null()) question["key"] = reading.key;
-    if (!whole.is_null() && reading.has_namespace) question["namespace"] = reading.namespace_id;
-    if (!reading.has_namespace) question.erase("namespace");
-    AdminAnswer answer = ask_admin(settings, question);
-    // A name such as 12:30 may look like a lock in another team's namespace.
-    if (answer.is_refusal() && !member(whole, list).empty()) continue;
-    if (!answer.ok() || readings.size() == 1) return answer;
-    nlohmann::json part = answer.value();
-    if (!whole.is_null() && !member(whole, list).empty()) {
-      for (const nlohmann::json& entry : member(part, list)) whole[list].push_back(entry);
-      part.erase(list);
-      for (const nlohmann::json& wait : member(part, "failed_waits"))
-        whole["failed_waits"].push_back(wait);
-      part.erase("failed_waits");
-      if (member(whole, "truncated") == true) part.erase("truncated");
-    }
-    whole.update(part);
-  }
-  return {std::move(whole), kExitOk, ""};
+void append_reading(admin::Holders part, admin::Holders& whole) {
+  part.locks.insert_range(part.locks.begin(), whole.locks);
+  keep_limits(whole, part);
+  whole = std::move(part);
+}
+
+void append_reading(admin::History part, admin::History& whole) {
+  part.holds.insert_range(part.holds.begin(), whole.holds);
+  part.failed_waits.insert_range(part.failed_waits.begin(), whole.failed_waits);
+  part.waits_truncated = part.waits_truncated || whole.waits_truncated;
+  keep_limits(whole, part);
+  whole = std::move(part);
 }
 
 }  // namespace driftlock::cli

@@ -1,7 +1,7 @@
 // What an operator looks into and sets right at a running node, through its admin socket: single
 // clients, the log's level, the clients' keys.
-#include <nlohmann/json.hpp>
-
+#include "src/answers/clients.hpp"
+#include "src/answers/tenants.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/phrases.hpp"
@@ -16,98 +16,79 @@ struct LogLevelSettings : Settings {
   std::string level;
 };
 
-using nlohmann::json;
+std::string describe_client(const admin::Client& client) {
+  std::string line =
+      formatted("{}  id {}  sessions {}  operations {}  holding {}", printable(client.name),
+                client.client_id, client.sessions, client.operations, client.holding);
+  if (client.silent_ms)
+    line += "  heard " + format_duration(*client.silent_ms * kMillisecond) + " ago";
+  if (const Nanoseconds off_ns = client.clock_off_ns; off_ns != 0)
+    line += "  clock " + format_duration(std::abs(off_ns)) + (off_ns > 0 ? " ahead" : " behind");
+  line += "  shortest term it would survive " + format_duration(client.shortest_term_ns);
+  if (client.slow)
+    line += "  slow " + printable(client.slow->where) + " (" + format_duration(client.slow->by_ns) +
+            ")";
+  if (!client.cause.empty()) line += formatted("  score {:.3g} for {}", client.score, client.cause);
+  std::vector<std::string> opinions;
+  for (const auto& [name, score] : client.detectors)
+    opinions.push_back(name + (score ? formatted(" {:.3g}", *score) : " learning"));
+  if (!opinions.empty()) line += "  (" + joined(opinions, ", ") + ")";
+  if (client.suspect) line += "  SUSPECT";
+  for (const admin::Finding& finding : client.findings)
+    line += (finding.suspect ? "\n  suspect: " : "\n  ") + printable(finding.text);
+  return line;
+}
 
-int tell(const Settings& settings, const Report& report, const json& question,
-         const std::string& done) {
-  const AdminAnswer answer = ask_admin(settings, question);
-  if (!answer.ok()) return answer.fail(report);
-  report.result(answer.value(), done);
-  return kExitOk;
+std::string describe_reload(const admin::KeysReloaded& answer) {
+  std::string lines = formatted(
+      "the clients' keys are read again\nsessions ended by that: {}, under a former key: {}, not "
+      "encrypted: {}",
+      answer.sessions_ended, answer.sessions_of_former_keys, answer.sessions_in_clear);
+  for (const std::uint64_t id : answer.removed_ids)
+    lines += formatted("\nthe key with id {} has left the file, and ends at all nodes", id);
+  for (const std::uint16_t node : answer.nodes_with_other_keys)
+    lines += formatted("\nnode {} has other keys: copy the file, and run this command there", node);
+  for (const std::uint64_t id : answer.revoked_ids)
+    lines += formatted(
+        "\nthe file's key with id {} is revoked, or was removed at another node: a new key needs "
+        "another id",
+        id);
+  for (const std::string& edited : answer.edited_options)
+    lines += "\nnot read again, waits for the next start: " + printable(edited);
+  return lines;
 }
 
 }  // namespace
 
-std::string describe_client(const json& client) {
-  std::string line = client_name(client) + "  id " + text(client, "client_id") + "  sessions " +
-                     text(client, "sessions") + "  operations " + text(client, "operations") +
-                     "  holding " + text(client, "holding");
-  if (client.contains("silent_ms")) {
-    line += "  heard " + format_duration(number(client, "silent_ms") * kMillisecond) + " ago";
-  }
-  if (const Nanoseconds off_ns = number(client, "clock_off_ns"); off_ns != 0) {
-    line += "  clock " + format_duration(std::abs(off_ns)) + (off_ns > 0 ? " ahead" : " behind");
-  }
-  if (const Nanoseconds term_ns = number(client, "shortest_term_ns"); term_ns != 0)
-    line += "  shortest term it would survive " + format_duration(term_ns);
-  if (const json slow = member(client, "slow"); !slow.empty())
-    line += "  slow " + shown(slow, "where") + " (" + format_duration(number(slow, "by_ns")) + ")";
-  if (client.contains("cause")) {
-    line += "  score " + formatted("{:.3g}", client.value("score", 0.0)) + " for " +
-            text(client, "cause");
-  }
-  std::vector<std::string> opinions;
-  const json detectors = member(client, "detectors");
-  for (const auto& [name, score] : detectors.items())
-    opinions.push_back(
-        name + (score.is_number() ? formatted(" {:.3g}", score.get<double>()) : " learning"));
-  if (!opinions.empty()) line += "  (" + joined(opinions, ", ") + ")";
-  return line + (member(client, "suspect") == true ? "  SUSPECT" : "");
-}
-
 int clients_command(const SearchSettings& settings, const Report& report) {
-  const AdminAnswer answer = ask_admin(settings, question_for("clients", settings));
-  if (!answer.ok()) return answer.fail(report);
-  std::string lines;
-  for (const json& client : member(answer.value(), "clients")) {
-    lines += (lines.empty() ? "" : "\n") + describe_client(client);
-    for (const json& finding : member(client, "findings")) {
-      lines +=
-          (member(finding, "suspect") == true ? "\n  suspect: " : "\n  ") + shown(finding, "text");
-    }
-  }
-  lines = with_unknown(answer.value(), lines,
-                       (settings.of_client + settings.of_host + settings.search).empty()
-                           ? "no client has a session"
-                           : "no such client has a session");
-  if (member(answer.value(), "truncated") == true) lines += "\n... (--limit shows more)";
-  report.result(answer.value(), lines);
-  return kExitOk;
+  const bool is_filtered = !(settings.of_client + settings.of_host + settings.search).empty();
+  return tell(settings, report, admin::ClientsQuestion{search_of(settings)},
+              [&](const admin::Clients& answer) {
+                std::string lines;
+                for (const admin::Client& client : answer.clients)
+                  lines += (lines.empty() ? "" : "\n") + describe_client(client);
+                return with_unknown(answer, lines,
+                                    is_filtered || settings.skip != 0
+                                        ? "no such client has a session"
+                                        : "no client has a session") +
+                       (answer.truncated ? "\n... (--limit shows more, --skip later ones)" : "");
+              });
 }
 
 int log_level_command(const LogLevelSettings& settings, const Report& report) {
-  return tell(settings, report, {{"command", "log_level"}, {"level", settings.level}},
-              "log level " + settings.level);
+  return tell(settings, report, admin::LogLevelOrder{{}, settings.level},
+              [](const admin::LogLevelSet& set) { return "log level " + set.level; });
 }
 
 int reload_keys_command(const Settings& settings, const Report& report) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "reload_keys"}});
-  if (!answer.ok()) return answer.fail(report);
-  std::string lines = "the clients' keys are read again";
-  if (answer.value().contains("sessions_in_clear")) {
-    lines += "\nsessions ended by that: " + text(answer.value(), "sessions_ended") +
-             ", under a former key: " + text(answer.value(), "sessions_of_former_keys") +
-             ", not encrypted: " + text(answer.value(), "sessions_in_clear");
-  }
-  for (const json& id : member(answer.value(), "removed_ids"))
-    lines += "\nthe key with id " + id.dump() + " has left the file, and ends at all nodes";
-  for (const json& node : member(answer.value(), "nodes_with_other_keys"))
-    lines += "\nnode " + node.dump() + " has other keys: copy the file, and run this command there";
-  for (const json& id : member(answer.value(), "revoked_ids"))
-    lines += "\nthe file's key with id " + id.dump() +
-             " is revoked, or was removed at another node: a new key needs another id";
-  for (const json& edited : member(answer.value(), "edited_options")) {
-    if (!edited.is_string()) continue;
-    lines += "\nnot read again, waits for the next start: " + printable(edited.get<std::string>());
-  }
-  report.result(answer.value(), lines);
-  return kExitOk;
+  return tell(settings, report, admin::ReloadKeysOrder(), describe_reload);
 }
 
 void add_clients_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command("clients", "who asks how much, is silent, or is suspect");
   auto& own = line.runs_with(clients_command);
   line.option("--limit", own.limit, "clients shown at most [100]");
+  line.option("--skip", own.skip, "number of matches to skip [0]");
   add_search_options(line, own);
 }
 

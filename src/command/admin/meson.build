@@ -5,13 +5,11 @@ command_admin_sources = files(
   'cluster.cpp',
   'force_release.cpp',
   'held_lock.cpp',
-  'holders.cpp',
   'list.cpp',
   'live_clock.cpp',
   'lock_names.cpp',
   'manage.cpp',
   'page_relay.cpp',
-  'phrases.cpp',
   'take_back.cpp',
   'tenants.cpp',
   'top.cpp')

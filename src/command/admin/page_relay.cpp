@@ -7,6 +7,7 @@
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "hw/http/http_server.hpp"
+#include "src/answers/status.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/signals.hpp"
 
@@ -18,12 +19,10 @@ HttpServer::Answer relay_request(const Settings& settings, const std::string& ro
   if (request.path.size() < root.size() ||
       sodium_memcmp(request.path.data(), root.data(), root.size()) != 0)
     return {.body = "open the address that the command has printed\n", .status = 404};
-  const AdminAnswer answer = ask_admin(settings, {{"command", "page"},
-                                                  {"path", request.path.substr(root.size() - 1)},
-                                                  {"parameters", request.parameters}});
-  if (!answer.ok()) return {.body = answer.error().message + "\n", .status = 502};
-  return {text(answer.value(), "body"), text(answer.value(), "content_type"),
-          static_cast<unsigned>(number(answer.value(), "status"))};
+  const Result<admin::Page> page = ask_admin(
+      settings, admin::PageQuestion{{}, request.path.substr(root.size() - 1), request.parameters});
+  if (!page.ok()) return {.body = page.error().message + "\n", .status = 502};
+  return {page->body, page->content_type, page->status};
 }
 
 }  // namespace
@@ -32,8 +31,8 @@ int relay_page(const Settings& settings, const Report& report) {
   if (!HttpServer::is_installed())
     return report.fail(kExitUsage, "library",
                        "--page needs libmicrohttpd.so.12, which is not installed");
-  if (const AdminAnswer first = ask_admin(settings, {{"command", "page"}}); !first.ok())
-    return first.fail(report);
+  if (const auto first = ask_admin(settings, admin::PageQuestion()); !first.ok())
+    return report.fail(first.error());
   Signals signals;
   const std::string root = "/" + format_key(random_seed()).substr(0, 32) + "/";
   const std::unique_ptr<HttpServer> server =

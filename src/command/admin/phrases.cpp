@@ -1,33 +1,29 @@
 #include "src/command/admin/phrases.hpp"
 
+#include <charconv>
+
 #include "src/base/printable.hpp"
-#include "src/command/admin/admin_socket.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
 
-using nlohmann::json;
-
-std::string describe_member(const json& node) {
-  const std::string line = formatted("\nnode {:<4} {}  ", text(node, "node"), shown(node, "name")) +
-                           counted(number(node, "slots"), "slot");
-  if (node.contains("unknown")) return line + "  unknown: " + shown(node, "unknown");
-  return line + (member(node, "ready") == true ? "  ready" : "  NOT READY") + "  clock " +
-         text(member(node, "clock"), "state") + "  " + counted(number(node, "locks"), "lock") +
-         "  " + counted(number(node, "waiters"), "waiter") + "  " +
-         counted(number(node, "sessions"), "session") + "  up " +
-         format_duration(number(node, "uptime_s") * kSecond);
+std::string describe_member(const admin::MemberStatus& node) {
+  const std::string line = formatted("\nnode {:<4} {}  {}", node.node, printable(node.name),
+                                     counted(node.slots, "slot"));
+  if (!node.unknown.empty()) return line + "  unknown: " + printable(node.unknown);
+  return line + formatted("  {}  clock {}  {}  {}  {}  up {}", node.ready ? "ready" : "NOT READY",
+                          node.clock.state, counted(node.locks, "lock"),
+                          counted(node.waiters, "waiter"), counted(node.sessions, "session"),
+                          format_duration(node.uptime_s * kSecond));
 }
 
 // The holder that a client in a deadlock waits for; empty if the answer does not list the lock.
-std::string name_blocker(const json& holders, const json& edge) {
-  for (const json& lock : member(holders, "locks")) {
-    if (member(lock, "key") != edge["key"] || member(lock, "namespace") != edge["namespace"])
-      continue;
-    const json all = member(lock, "holders");
-    for (const json& holder : all) {
-      if (all.size() == 1 || member(holder, "session_id") == edge["waits_for"])
+std::string name_blocker(const admin::Holders& holders, const admin::Wait& wait) {
+  for (const admin::Lock& lock : holders.locks) {
+    if (lock.key != wait.key || lock.namespace_id != wait.namespace_id) continue;
+    for (const admin::Holder& holder : lock.holders) {
+      if (lock.holders.size() == 1 || holder.session_id == wait.waits_for)
         return ", held by " + name_claimant(holder);
     }
   }
@@ -36,15 +32,16 @@ std::string name_blocker(const json& holders, const json& edge) {
 
 }  // namespace
 
-std::string describe_deadlocks(const json& holders) {
+std::string describe_deadlocks(const admin::Holders& holders) {
+  if (!holders.deadlocks) return "";
   std::string lines;
-  for (const json& cycle : member(holders, "deadlocks")) {
+  for (const admin::Deadlock& cycle : *holders.deadlocks) {
     lines += "\nDEADLOCK, these clients wait for each other:";
-    for (const json& edge : cycle) {
-      lines += "\n  session " + text(edge, "session_id") + " waits for session " +
-               text(edge, "waits_for") + " on " + lock_label(edge) + "  since " +
-               format_duration(number(edge, "waited_ms") * kMillisecond) +
-               name_blocker(holders, edge);
+    for (const admin::Wait& wait : cycle) {
+      lines +=
+          formatted("\n  session {} waits for session {} on {}  since {}{}", wait.session_id,
+                    wait.waits_for, lock_label(wait),
+                    format_duration(wait.waited_ms * kMillisecond), name_blocker(holders, wait));
     }
   }
   return lines;
@@ -57,65 +54,74 @@ void add_search_options(CommandSyntax& line, SearchSettings& own) {
   line.flag("--local", own.local, "this node alone, not the whole cluster");
 }
 
-json question_for(const char* command, const SearchSettings& settings) {
-  json question{{"command", command}, {"limit", settings.limit}};
-  if (!settings.local) question["scope"] = "cluster";
-  if (!settings.key.empty()) question["key"] = settings.key;
+std::optional<std::uint64_t> client_id_in(const std::string& word) {
+  std::uint64_t id = 0;
+  const auto [end, trouble] = std::from_chars(word.data(), word.data() + word.size(), id);
+  if (trouble != std::errc() || end != word.data() + word.size()) return std::nullopt;
+  return id;
+}
+
+admin::LockSearch search_of(const SearchSettings& settings) {
+  admin::LockSearch search;
+  if (!settings.local) search.scope = admin::kWholeCluster;
+  search.client_id = client_id_in(settings.of_client);
+  if (!search.client_id) search.client = settings.of_client;
+  search.host = settings.of_host;
+  search.search = settings.search;
+  search.limit = settings.limit;
+  search.skip = settings.skip;
+  search.key = settings.key;
   if (settings.namespace_id != 0 || settings.has_namespace)
-    question["namespace"] = settings.namespace_id;
-  if (!settings.of_host.empty()) question["host"] = settings.of_host;
-  if (!settings.search.empty()) question["search"] = settings.search;
-  if (const json id = json::parse(settings.of_client, nullptr, false); id.is_number_unsigned()) {
-    question["client_id"] = id;
-  } else if (!settings.of_client.empty()) {
-    question["client"] = settings.of_client;
-  }
-  return question;
+    search.namespace_id = settings.namespace_id;
+  return search;
 }
 
-std::string client_name(const json& client) {
-  return client.contains("name") ? shown(client, "name") : "client " + text(client, "client_id");
+std::string lock_label(const admin::NamedLock& lock) {
+  return (lock.namespace_name.empty() ? std::to_string(lock.namespace_id)
+                                      : printable(lock.namespace_name)) +
+         ":" + printable(lock.key);
 }
 
-std::string name_claimant(const json& claimant) {
-  const std::string more = joined({claimant.contains("who") ? shown(claimant, "who") : "",
-                                   claimant.contains("address") ? shown(claimant, "address") : ""},
-                                  "; ");
-  return client_name(claimant) + (more.empty() ? "" : " (" + more + ")");
+std::string name_claimant(const admin::Claimant& claimant) {
+  const std::string more = joined({claimant.who, claimant.address}, "; ");
+  return printable(claimant.name + (more.empty() ? "" : " (" + more + ")"));
 }
 
-std::string describe_problems(const json& answer) {
+std::string list_nodes(const std::vector<std::uint16_t>& nodes, const char* separator) {
+  std::string list;
+  for (const std::uint16_t node : nodes)
+    list.append(list.empty() ? "" : separator).append(std::to_string(node));
+  return list;
+}
+
+// If a node is not ready, its first problem says why.
+std::string describe_problems(const std::vector<admin::Problem>& problems, bool is_ready) {
   std::string lines;
-  for (const json& problem : member(answer, "problems")) {
-    const bool stops_node = member(problem, "text") == member(answer, "not_ready_because");
-    lines += stops_node                          ? "\nNOT READY "
-             : text(problem, "level") == "error" ? "\nerror     "
-                                                 : "\nwarning   ";
-    lines += shown(problem, "text");
-    for (const json& detail : member(problem, "details"))
-      lines += "\n          " + printable(detail.is_string() ? detail.get<std::string>() : "");
-    if (problem.contains("remedy")) lines += "\n          remedy: " + shown(problem, "remedy");
+  for (const admin::Problem& problem : problems) {
+    lines += !is_ready && lines.empty()              ? "\nNOT READY "
+             : problem.level == admin::Level::kError ? "\nerror     "
+                                                     : "\nwarning   ";
+    lines += printable(problem.text);
+    for (const std::string& detail : problem.details) lines += "\n          " + printable(detail);
+    lines += "\n          remedy: " + printable(problem.remedy);
   }
   return lines;
 }
 
-std::string describe_members(const json& status) {
-  const json nodes = member(status, "nodes");
-  if (nodes.empty()) return "";
-  std::string lines;
-  int ready = 0;
-  for (const json& node : nodes) {
-    lines += describe_member(node);
-    ready += member(node, "ready") == true ? 1 : 0;
-  }
-  return "\ncluster   " + std::to_string(ready) + " of " + counted(nodes.size(), "node") +
-         " ready" + lines;
+std::string describe_members(const admin::NodeStatus& status) {
+  if (status.nodes.empty()) return "";
+  std::string lines = formatted("\ncluster   {} of {} ready",
+                                std::ranges::count(status.nodes, true, &admin::Figures::ready),
+                                counted(status.nodes.size(), "node"));
+  for (const admin::MemberStatus& node : status.nodes) lines += describe_member(node);
+  return lines;
 }
 
-std::string with_unknown(const json& answer, const std::string& lines, const std::string& nothing) {
-  if (!answer.contains("incomplete")) return lines.empty() ? nothing : lines;
+std::string with_unknown(const admin::Listing& answer, const std::string& lines,
+                         const std::string& nothing) {
+  if (answer.incomplete.empty()) return lines.empty() ? nothing : lines;
   return lines + (lines.empty() ? "unknown: " : "\nthere may be more: ") +
-         shown(answer, "incomplete");
+         printable(answer.incomplete);
 }
 
 }  // namespace driftlock::cli

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "hw/client/server_names.hpp"
-#include "src/command/admin/admin_socket.hpp"
+#include "src/answers/cluster.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
@@ -19,19 +19,17 @@ bool needs_comparing(const Settings& settings) {
 
 // The addresses at which the clients reach the link's node and the other nodes of its cluster.
 Result<std::vector<std::string>> ask_for_nodes(AdminLink& link) {
+  const Result<admin::NodeStatus> status = link.ask(admin::StatusQuestion());
+  if (!status.ok()) return status.error();
   std::vector<std::string> nodes;
-  for (const auto& [command, list] :
-       {std::pair("status", "lcores"), std::pair("cluster", "nodes")}) {
-    const Result<std::string> line =
-        link.exchange(nlohmann::json{{"command", command}}.dump() + "\n");
-    if (!line.ok()) return line.error();
-    const auto answer = nlohmann::json::parse(line.value(), nullptr, false);
-    if (nodes.empty() && answer.contains("error")) return Error{text(answer, "error")};
-    for (const nlohmann::json& each : member(answer, list)) {
-      if (std::ranges::count(nodes, text(each, "address")) == 0)
-        nodes.push_back(text(each, "address"));
-    }
-  }
+  const auto add = [&nodes](const auto& each) {
+    if (!std::ranges::contains(nodes, each.address)) nodes.push_back(each.address);
+  };
+  std::ranges::for_each(status->lcores, add);
+  if (status->cluster_name.empty()) return nodes;
+  const Result<admin::Cluster> cluster = link.ask(admin::ClusterQuestion());
+  if (!cluster.ok()) return cluster.error();
+  std::ranges::for_each(cluster->nodes, add);
   return nodes;
 }
 

@@ -2,8 +2,8 @@
 
 #include <chrono>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <thread>
+#include <unordered_set>
 
 #include "src/command/admin/holders.hpp"
 #include "src/command/admin/phrases.hpp"
@@ -11,8 +11,6 @@
 
 namespace driftlock::cli {
 namespace {
-
-using nlohmann::json;
 
 constexpr Nanoseconds kGraceMaxNs = 86'400 * kSecond;
 constexpr std::chrono::seconds kOutagePatience{10};  // for a node that restarts
@@ -22,22 +20,27 @@ struct TakeBackSettings : SearchSettings {
   Nanoseconds grace_ns = kUsualGraceNs;
 };
 
-AdminAnswer ask_about_holders(const Settings& settings, const HeldLockName& lock) {
-  return ask_all_holders(settings, {{"command", "holders"},
-                                    {"scope", "cluster"},
-                                    {"namespace", lock.namespace_id},
-                                    {"key", lock.key}});
+Result<admin::Holders> ask_about_holders(const Settings& settings, const HeldLockName& lock) {
+  auto search = for_cluster<admin::LockSearch>();
+  search.namespace_id = lock.namespace_id;
+  search.key = lock.key;
+  return ask_all_holders(settings, search);
 }
 
-// The holders that still have one of the lock's tokens.
-std::vector<json> holders_left(const HeldLockName& lock, const json& answer) {
-  std::vector<json> left;
-  for (const json& each : member(answer, "locks")) {
-    for (json holder : member(each, "holders")) {
-      if (text(holder, "kept_for") == "early grant") continue;  // the next acquire recalls it
-      holder["node"] = member(each, "node");
-      if (std::ranges::count(lock.tokens, holder.value("token", std::uint64_t{0})) != 0)
-        left.push_back(std::move(holder));
+struct HoldLeft {
+  std::uint64_t token = 0;
+  std::pair<std::uint16_t, std::uint64_t> place;  // its node and its session
+  bool is_only_kept = false;
+};
+
+// The holders that still have one of the lock's tokens. The next acquire recalls an early grant.
+std::vector<HoldLeft> holders_left(const HeldLockName& lock, const admin::Holders& answer) {
+  const std::unordered_set tokens(lock.tokens.begin(), lock.tokens.end());
+  std::vector<HoldLeft> left;
+  for (const admin::Lock& each : answer.locks) {
+    for (const admin::Holder& holder : each.holders) {
+      if (holder.kept_for != admin::KeptFor::kEarlyGrant && tokens.contains(holder.token))
+        left.push_back({holder.token, {each.node, holder.session_id}, holder.is_only_kept()});
     }
   }
   return left;
@@ -52,8 +55,9 @@ int take_back_command(const TakeBackSettings& settings, const Report& report) {
   const HeldLockName& lock = *found.lock;
   if (lock.tokens.empty()) {
     // No hold has the token 0. The order only shows whether this is the service that was meant.
-    const AdminAnswer answer = order_take_back(settings, lock, 0, settings.grace_ns);
-    if (!answer.ok() && answer.reason() != "not_held") return answer.fail(report);
+    const auto answer = order_take_back(settings, lock, 0, settings.grace_ns);
+    if (!answer.ok() && !fails_with(answer, ErrorCode::kNotHeld))
+      return report.fail(answer.error());
     return report.fail(kExitRefused, "not_held",
                        "no holder of " + lock.name() + " is known" +
                            (settings.token == 0 ? "" : " by that token"));
@@ -67,14 +71,9 @@ int take_back_command(const TakeBackSettings& settings, const Report& report) {
     return report.fail(kExitRefused, "kept",
                        lock.name() + why + ": wait for its end, or use `driftlock force-release`");
   }
-  json tokens = json::array();
-  for (const std::uint64_t token : lock.tokens) tokens.push_back(std::to_string(token));
-  report.result({{"released", lock.tokens.size()},
-                 {"namespace", lock.namespace_id},
-                 {"key", lock.key},
-                 {"tokens_text", tokens},
-                 {"held_by", lock.holders}},
-                "took " + lock.name() + " back");
+  LockReleased result{{}, lock.tokens.size(), lock.namespace_id, lock.key, lock.holders};
+  for (const std::uint64_t token : lock.tokens) result.tokens_text.push_back(std::to_string(token));
+  report.answer(result, "took " + lock.name() + " back");
   return kExitOk;
 }
 
@@ -90,25 +89,16 @@ Status check_grace(Nanoseconds grace_ns) {
   return grace_ns > kGraceMaxNs ? Error{"--grace is at most one day"} : done();
 }
 
-// Such a hold has no lease, so the node states its end in both fields.
-bool is_only_kept(const json& holder) {
-  return holder.contains("kept_until_ns") &&
-         holder["kept_until_ns"] == member(holder, "lease_end_ns");
-}
-
 bool has_holder(const Settings& settings, const HeldLockName& lock) {
-  const AdminAnswer answer = ask_about_holders(settings, lock);
-  return answer.ok() && !std::ranges::all_of(holders_left(lock, answer.value()), is_only_kept);
+  const Result<admin::Holders> answer = ask_about_holders(settings, lock);
+  return answer.ok() &&
+         !std::ranges::all_of(holders_left(lock, answer.value()), &HoldLeft::is_only_kept);
 }
 
-AdminAnswer order_take_back(const Settings& settings, const HeldLockName& lock, std::uint64_t token,
-                            Nanoseconds grace_ns) {
-  return ask_admin(settings, {{"command", "take_back"},
-                              {"scope", "cluster"},
-                              {"namespace", lock.namespace_id},
-                              {"key", lock.key},
-                              {"token", token},
-                              {"grace_ms", grace_ns / kMillisecond}});
+Result<admin::Begun> order_take_back(const Settings& settings, const HeldLockName& lock,
+                                     std::uint64_t token, Nanoseconds grace_ns) {
+  const admin::HoldOrder hold{for_cluster<admin::Question>(), lock.namespace_id, lock.key, token};
+  return ask_admin(settings, admin::TakeBackOrder{hold, grace_ns / kMillisecond});
 }
 
 // A node forgets the order if the hold moves to another node or session, so it is then given again.
@@ -116,30 +106,28 @@ AdminAnswer order_take_back(const Settings& settings, const HeldLockName& lock, 
 TakenBack take_back(const Settings& settings, const HeldLockName& lock, Nanoseconds grace_ns,
                     const Report& report) {
   using Clock = std::chrono::steady_clock;
-  std::map<std::uint64_t, json> ordered_at;  // by token
+  std::map<std::uint64_t, decltype(HoldLeft::place)> ordered_at;  // by token
   TakenBack taken;
   auto answered_at = Clock::now();
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
-    const AdminAnswer answer = ask_about_holders(settings, lock);
+    const Result<admin::Holders> answer = ask_about_holders(settings, lock);
     if (!answer.ok() && Clock::now() < answered_at + kOutagePatience) continue;
     if (!answer.ok()) {
       report.note(lock.name() + " may still be held: repeat the command when the node is back");
-      return {answer.fail(report)};
+      return {report.fail(answer.error())};
     }
     answered_at = Clock::now();
-    const std::vector<json> left = holders_left(lock, answer.value());
-    if (std::ranges::all_of(left, is_only_kept) && !answer.value().contains("incomplete")) {
-      for (const json& holder : left) taken.kept.push_back(holder["token"]);
+    const std::vector<HoldLeft> left = holders_left(lock, answer.value());
+    if (std::ranges::all_of(left, &HoldLeft::is_only_kept) && answer->is_complete()) {
+      for (const HoldLeft& hold : left) taken.kept.push_back(hold.token);
       return taken;
     }
-    for (const json& holder : left) {
-      const json place{holder["node"], holder["session_id"]};
-      if (is_only_kept(holder) || ordered_at[holder["token"]] == place) continue;
-      const AdminAnswer begun = order_take_back(settings, lock, holder["token"], grace_ns);
-      if (begun.ok()) ordered_at[holder["token"]] = place;
+    for (const HoldLeft& hold : left) {
+      if (hold.is_only_kept || ordered_at[hold.token] == hold.place) continue;
+      const Result<admin::Begun> begun = order_take_back(settings, lock, hold.token, grace_ns);
+      if (begun.ok()) ordered_at[hold.token] = hold.place;
       taken.has_stopped_any = taken.has_stopped_any || begun.ok();
-      if (!begun.ok() && begun.reason() != "not_held" && begun.reason() != "unknown")
-        return {begun.fail(report)};
+      if (!may_go_on_after(begun)) return {report.fail(begun.error())};
     }
   }
 }

@@ -13,14 +13,36 @@ inline constexpr Nanoseconds kUsualGraceNs = 2 * kSecond;
 void add_grace_option(CommandSyntax& line, Nanoseconds& grace_ns);
 [[nodiscard]] Status check_grace(Nanoseconds grace_ns);
 
-// Whether an entry of `holders` is a kept lock that no session holds.
-[[nodiscard]] bool is_only_kept(const nlohmann::json& holder);
-
 // Whether a node lists a session that holds one of the lock's tokens.
 [[nodiscard]] bool has_holder(const Settings& settings, const HeldLockName& lock);
 
-[[nodiscard]] AdminAnswer order_take_back(const Settings& settings, const HeldLockName& lock,
-                                          std::uint64_t token, Nanoseconds grace_ns);
+[[nodiscard]] Result<admin::Begun> order_take_back(const Settings& settings,
+                                                   const HeldLockName& lock, std::uint64_t token,
+                                                   Nanoseconds grace_ns);
+
+// Whether the order has begun, or may be given again once the hold has settled.
+[[nodiscard]] inline bool may_go_on_after(const Result<admin::Begun>& begun) {
+  return begun.ok() || fails_with(begun, ErrorCode::kNotHeld) ||
+         fails_with(begun, ErrorCode::kUnknown);
+}
+
+// The result of either command for one lock.
+struct LockReleased : admin::Ordered {
+  std::size_t released = 0;
+  std::uint16_t namespace_id = 0;
+  std::string key{};
+  std::string held_by{};
+  std::vector<std::string> tokens_text{};
+
+  void fields(admin::Fields& f) {
+    admin::Ordered::fields(f);
+    f("released", released);
+    f("namespace", namespace_id);
+    f("key", key, admin::kBytes);
+    f("held_by", held_by);
+    f("tokens_text", tokens_text, admin::kUnlessEmpty);
+  }
+};
 
 struct TakenBack {
   int exit_code = kExitOk;            // of a failure, which is reported

@@ -2,18 +2,17 @@
 // whole cluster.
 #include <cstdio>
 #include <map>
-#include <nlohmann/json.hpp>
 
+#include "src/answers/tenants.hpp"
 #include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
+#include "src/command/admin/phrases.hpp"
 #include "src/command/commands.hpp"
 #include "src/command/setup/keygen.hpp"
 #include "src/command/words.hpp"
 
 namespace driftlock::cli {
 namespace {
-
-using nlohmann::json;
 
 struct KeySettings : Settings {
   std::string name;
@@ -27,137 +26,132 @@ struct NamespaceSettings : Settings {
 };
 
 // "locks_max=10  write=7"
-std::string describe_fields(const json& fields) {
+std::string describe_fields(const admin::Assignments& fields) {
   std::vector<std::string> parts;
-  for (const auto& [name, value] : fields.items())
-    parts.push_back(printable(name) + "=" + shown(fields, name.c_str()));
+  for (const auto& [name, value] : fields)
+    parts.push_back(printable(name) + "=" + printable(value));
   return joined(parts, "  ");
 }
 
-std::string describe_key(const json& key) {
-  const std::string rights = describe_fields(member(key, "rights"));
-  return joined({shown(key, "name"), "id " + text(key, "id"),
-                 member(key, "source") == "file" ? "in the key file" : "",
-                 member(key, "revoked") == true ? "REVOKED"
-                 : rights.empty()               ? "no rights"
-                                                : rights,
-                 key.value("added_by", "").empty() ? "" : "added by " + shown(key, "added_by")},
+std::string describe_entry(const admin::Key& key) {
+  const std::string rights = key.rights.empty() ? "no rights" : describe_fields(key.rights);
+  return joined({printable(key.name), "id " + std::to_string(key.id),
+                 key.source == "file" ? "in the key file" : "", key.revoked ? "REVOKED" : rights,
+                 key.added_by.empty() ? "" : "added by " + printable(key.added_by)},
                 "  ");
 }
 
-std::string describe_namespace(const json& space) {
-  const std::string rules = describe_fields(member(space, "rules"));
-  return text(space, "namespace") + "  " + (rules.empty() ? "no rules" : rules);
+std::string describe_entry(const admin::Namespace& space) {
+  return std::to_string(space.namespace_id) + "  " +
+         (space.rules.empty() ? "no rules" : describe_fields(space.rules));
 }
 
 // Each line begins with a newline.
-std::string describe_spread(const json& answer) {
-  std::vector<std::string> nodes;
-  for (const json& node : member(answer, "in_effect_at")) nodes.push_back(node.dump());
+std::string describe_spread(const admin::Spread& spread, const admin::Assignments& limits) {
+  const std::size_t nodes = spread.in_effect_at.size();
   std::string lines;
-  if (!nodes.empty())
-    lines = (nodes.size() == 1 ? "\nin effect at node " : "\nin effect at nodes ") +
-            joined(nodes, ", ");
-  for (const json& node : member(answer, "not_yet_at")) {
+  if (nodes != 0)
+    lines = (nodes == 1 ? "\nin effect at node " : "\nin effect at nodes ") +
+            list_nodes(spread.in_effect_at);
+  for (const admin::LateNode& node : spread.not_yet_at.value_or(std::vector<admin::LateNode>())) {
     lines += formatted(
         "\nnot yet at node {} ({}); it takes the change as soon as it reaches etcd or another node",
-        text(node, "node"), shown(node, "why"));
+        node.node, printable(node.why));
   }
-  const json limits = member(answer, answer.contains("rights") ? "rights" : "rules");
-  if (nodes.size() > 1 && (limits.contains("locks_max") || limits.contains("sessions_max") ||
-                           limits.contains("acquires_per_second_max")))
+  if (nodes > 1 && (limits.contains("locks_max") || limits.contains("sessions_max") ||
+                    limits.contains("acquires_per_second_max")))
     lines += "\nquotas count at each lcore: `driftlock status` shows what they amount to";
-  if (member(answer, "in_etcd") == false)
-    lines += "\nnot yet in etcd; the nodes write it there when they can";
-  return lines + (answer.contains("warning") ? "\nwarning: " + shown(answer, "warning") : "");
+  if (spread.in_etcd == false) lines += "\nnot yet in etcd; the nodes write it there when they can";
+  return lines + (spread.warning.empty() ? "" : "\nwarning: " + printable(spread.warning));
 }
 
 // The change is in effect, but neither the node's disk nor etcd has it.
-int exit_code_of_change(const json& answer) {
-  return answer.contains("warning") && member(answer, "in_etcd") != true ? kExitUnreachable
-                                                                         : kExitOk;
+int exit_code_of_change(const admin::Spread& spread) {
+  return !spread.warning.empty() && spread.in_etcd != true ? kExitUnreachable : kExitOk;
 }
 
-int list_entries(const Settings& settings, const Report& report, const char* command,
-                 std::string (*describe)(const json&)) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", command}});
-  if (!answer.ok()) return answer.fail(report);
-  std::vector<std::string> lines;
-  for (const json& each : member(answer.value(), command)) lines.push_back(describe(each));
-  report.result(answer.value(),
-                lines.empty() ? "no namespace has a name or rules" : joined(lines, "\n"));
-  return kExitOk;
+std::string describe_entries(const auto& entries, const char* nothing) {
+  std::string lines;
+  for (const auto& each : entries) lines += (lines.empty() ? "" : "\n") + describe_entry(each);
+  return lines.empty() ? nothing : lines;
 }
 
-AdminAnswer order_key(const KeySettings& settings, const std::string& action) {
-  return ask_admin(settings, {{"command", "keys"},
-                              {"action", action},
-                              {"name", settings.name},
-                              {"rights", settings.rights},
-                              {"encrypt", settings.encrypts}});
+int list_keys(const Settings& settings, const Report& report) {
+  return tell(settings, report, admin::KeysQuestion(),
+              [](const admin::Keys& all) { return describe_entries(all.keys, "there is no key"); });
+}
+
+int list_namespaces(const Settings& settings, const Report& report) {
+  return tell(settings, report, admin::NamespacesQuestion(), [](const admin::Namespaces& all) {
+    return describe_entries(all.namespaces, "no namespace has a name or rules");
+  });
+}
+
+template <typename Order>
+Result<admin::KeyChanged> order_key(const KeySettings& settings) {
+  return ask_admin(settings, Order{{{}, settings.name, settings.rights, settings.encrypts}});
 }
 
 int key_add_command(const KeySettings& settings, const Report& report) {
   if (printable(settings.name) != settings.name)
     return report.fail(kExitUsage, "usage", "a key's name is UTF-8 without control characters");
-  const AdminAnswer answer = order_key(settings, "add");
-  if (!answer.ok()) return answer.fail(report);
-  const json& key = answer.value();
-  const std::string service = key.value("service", "");
+  const Result<admin::KeyChanged> answer = order_key<admin::AddKeyOrder>(settings);
+  if (!answer.ok()) return report.fail(answer.error());
+  const admin::KeyChanged& key = answer.value();
+  const std::string service = key.service.value_or("");
   protect_output();
-  report.result(key, key_entry(key.value("id", std::uint64_t{0}), settings.name, text(key, "key"),
-                               settings.encrypts) +
+  report.answer(key, key_entry(key.id, settings.name, key.key, settings.encrypts) +
                          (service.empty() ? "" : "\nservice = " + in_quotes(service)));
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
     return report.fail(
         kExitOutput, "output",
-        "the key was added, but its file cannot be written: run `driftlock key revoke " +
-            text(key, "id") + "`");
+        formatted(
+            "the key was added, but its file cannot be written: run `driftlock key revoke {}`",
+            key.id));
   }
-  report.note("added " + describe_key(key) + describe_spread(key) +
+  report.note("added " + describe_entry(key) + describe_spread(key, key.rights) +
               "\nthe output is its key file, which cannot be shown again");
   return exit_code_of_change(key);
 }
 
-int change_key(const KeySettings& settings, const Report& report, const std::string& action) {
-  const AdminAnswer answer = order_key(settings, action);
-  if (!answer.ok()) return answer.fail(report);
-  report.result(answer.value(), describe_key(answer.value()) + describe_spread(answer.value()));
-  if (action == "revoke") {
-    report.note(
-        "its locks are free when their leases end, and kept ones at their time: `driftlock holders "
-        "--client " +
-        text(answer.value(), "id") + "` lists them");
-  }
-  return exit_code_of_change(answer.value());
+int report_change(const Result<admin::KeyChanged>& key, const Report& report) {
+  if (!key.ok()) return report.fail(key.error());
+  report.answer(key.value(),
+                describe_entry(key.value()) + describe_spread(key.value(), key->rights));
+  return exit_code_of_change(key.value());
 }
 
 int key_set_command(const KeySettings& settings, const Report& report) {
-  return change_key(settings, report, "set");
+  return report_change(order_key<admin::SetKeyOrder>(settings), report);
 }
 
 int key_revoke_command(const KeySettings& settings, const Report& report) {
-  return change_key(settings, report, "revoke");
+  const Result<admin::KeyChanged> key = order_key<admin::RevokeKeyOrder>(settings);
+  const int code = report_change(key, report);
+  if (key.ok()) {
+    report.note(formatted(
+        "its locks are free when their leases end, and kept ones at their time: `driftlock holders "
+        "--client {}` lists them",
+        key->id));
+  }
+  return code;
 }
 
 int namespace_set_command(const NamespaceSettings& settings, const Report& report) {
-  json rules = json::object();
+  admin::NamespaceOrder order{{}, settings.name};
   for (const std::string& rule : settings.rules) {
     const std::size_t equals = rule.find('=');
     if (equals == std::string::npos)
       return report.fail(kExitUsage, "usage", printable(rule) + " is not KEY=VALUE");
-    if (rules.contains(rule.substr(0, equals)))
+    if (!order.rules.emplace(rule.substr(0, equals), rule.substr(equals + 1)).second)
       return report.fail(kExitUsage, "usage",
                          printable(rule.substr(0, equals)) + " is given twice");
-    rules[rule.substr(0, equals)] = rule.substr(equals + 1);
   }
-  const AdminAnswer answer = ask_admin(
-      settings,
-      {{"command", "namespaces"}, {"action", "set"}, {"name", settings.name}, {"rules", rules}});
-  if (!answer.ok()) return answer.fail(report);
-  report.result(answer.value(),
-                describe_namespace(answer.value()) + describe_spread(answer.value()));
-  return exit_code_of_change(answer.value());
+  const Result<admin::NamespaceChanged> space = ask_admin(settings, order);
+  if (!space.ok()) return report.fail(space.error());
+  report.answer(space.value(),
+                describe_entry(space.value()) + describe_spread(space.value(), space->rules));
+  return exit_code_of_change(space.value());
 }
 
 void add_right_options(CommandSyntax& line, KeySettings& own) {
@@ -176,11 +170,8 @@ void add_right_options(CommandSyntax& line, KeySettings& own) {
 }
 
 // `driftlock key` and `driftlock namespace` list, too.
-void add_listing(CommandSyntax& line, const char* help, const char* command,
-                 std::string (*describe)(const json&)) {
-  const auto list = [command, describe](const Settings& settings, const Report& report) {
-    return list_entries(settings, report, command, describe);
-  };
+void add_listing(CommandSyntax& line, const char* help,
+                 int (*list)(const Settings&, const Report&)) {
   line.runs(list);
   line.command("list", help).runs(list);
 }
@@ -190,7 +181,7 @@ void add_listing(CommandSyntax& line, const char* help, const char* command,
 void add_key_command(CommandSyntax& parent) {
   CommandSyntax& line =
       parent.command("key", "the clients' keys at all nodes: list, add, set, revoke");
-  add_listing(line, "the keys and their rights, without secrets", "keys", describe_key);
+  add_listing(line, "the keys and their rights, without secrets", list_keys);
   CommandSyntax& add = line.command(
       "add", "make a key, and print its key file; without rights it may lock in namespace 0");
   auto& added = add.runs_with(key_add_command);
@@ -210,7 +201,7 @@ void add_key_command(CommandSyntax& parent) {
 void add_namespace_command(CommandSyntax& parent) {
   CommandSyntax& line =
       parent.command("namespace", "the namespaces' names and rules at all nodes: list, set");
-  add_listing(line, "the namespaces that have a name or rules", "namespaces", describe_namespace);
+  add_listing(line, "the namespaces that have a name or rules", list_namespaces);
   CommandSyntax& set = line.command("set", "name a namespace, or change its rules");
   auto& own = set.runs_with(namespace_set_command);
   set.option("number", own.name, "the namespace's number or name").required();

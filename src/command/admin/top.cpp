@@ -4,12 +4,14 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
+#include <cmath>
 #include <map>
 #include <vector>
 
 #include <sstream>
+#include "src/answers/clients.hpp"
+#include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/admin/phrases.hpp"
 #include "src/command/commands.hpp"
@@ -24,7 +26,6 @@ struct TopSettings : SearchSettings {
   Nanoseconds interval_ns = kSecond;
 };
 
-using nlohmann::json;
 using SteadyTime = std::chrono::steady_clock::time_point;
 
 constexpr std::int64_t kLocksLookedAt = 1000;
@@ -34,101 +35,118 @@ constexpr std::int64_t kClientsLookedAt = 10'000;
 constexpr std::size_t kClientsShown = 5;
 
 struct Look {
-  json status;
-  json held;                            // `locks`, hottest first, and `incomplete`
-  std::map<std::string, json> clients;  // by id; none where they are not profiled
+  admin::NodeStatus status;
+  admin::Holders held;                             // hottest first
+  std::map<std::uint64_t, admin::Client> clients;  // by id; none where they are not profiled
   SteadyTime at;
 };
 
-// The status of each node that has answered, by its id.
-std::map<std::string, json> statuses(const json& status) {
-  if (!status.contains("nodes")) return {{"", status}};
-  std::map<std::string, json> nodes;
-  for (const json& node : status["nodes"]) {
-    if (!node.contains("unknown")) nodes[text(node, "node")] = node;
+struct BusyClient : admin::Client {
+  std::uint64_t per_second = 0;
+
+  void fields(admin::Fields& f) {
+    admin::Client::fields(f);
+    f("per_second", per_second);
+  }
+};
+
+// The change between two looks.
+struct Sample : admin::Holders {
+  admin::NodeStatus status{};
+  admin::Totals per_second{};
+  std::vector<BusyClient> clients{};
+
+  void fields(admin::Fields& f) {
+    admin::Holders::fields(f);
+    f("status", status);
+    f("per_second", per_second);
+    f("clients", clients);
+  }
+};
+
+// The figures of each node that has answered, by its id.
+std::map<std::uint16_t, const admin::Figures*> statuses(const admin::NodeStatus& status) {
+  if (status.nodes.empty()) return {{0, &status}};
+  std::map<std::uint16_t, const admin::Figures*> nodes;
+  for (const admin::MemberStatus& node : status.nodes) {
+    if (node.unknown.empty()) nodes[node.node] = &node;
   }
   return nodes;
 }
 
-std::int64_t sum_of(const json& status, const char* name, const char* group = nullptr) {
-  std::int64_t sum = 0;
-  for (const auto& [id, node] : statuses(status))
-    sum += number(group != nullptr ? member(node, group) : node, name);
+std::uint64_t sum_of(const admin::NodeStatus& status, std::uint64_t admin::Figures::*figure) {
+  std::uint64_t sum = 0;
+  for (const auto& [id, node] : statuses(status)) sum += node->*figure;
   return sum;
 }
 
-std::int64_t longest_wait_ms(const json& lock) {
-  std::int64_t longest = 0;
-  for (const json& wait : member(lock, "queue")) {
-    longest = std::max(longest, number(wait, "waited_ms"));
-  }
-  return longest;
+std::int64_t longest_wait_ms(const admin::Lock& lock) {
+  if (!lock.queue || lock.queue->empty()) return 0;
+  return std::ranges::max_element(*lock.queue, {}, &admin::Waiter::waited_ms)->waited_ms;
 }
 
-std::int64_t held_ms(const json& lock) {
-  std::int64_t longest = 0;
-  for (const json& holder : member(lock, "holders")) {
-    longest = std::max(longest, number(holder, "since_ms"));
-  }
-  return longest;
+std::int64_t held_ms(const admin::Lock& lock) {
+  if (lock.holders.empty()) return 0;
+  return std::ranges::max_element(lock.holders, {}, &admin::Holder::since_ms)->since_ms;
 }
 
 // Those that somebody waits for, by how many do; then what is held, longest first.
-Result<json> hottest(const TopSettings& settings) {
-  json held;
-  json& locks = held["locks"] = json::array();
+Result<admin::Holders> hottest(const TopSettings& settings) {
+  admin::Holders held;
   for (const bool waiting : {true, false}) {
-    json question = question_for("holders", settings);
-    question.update({{"limit", kLocksLookedAt}, {"waiting", waiting}, {"hottest", waiting}});
-    const AdminAnswer answer = ask_admin(settings, question);
-    if (!answer.ok()) return answer.error();
-    if (answer.value().contains("incomplete")) held["incomplete"] = answer.value()["incomplete"];
-    for (const json& lock : member(answer.value(), "locks")) {
-      if (waiting || number(lock, "waiters") == 0) locks.push_back(lock);
+    admin::HoldersQuestion question{search_of(settings)};
+    question.limit = kLocksLookedAt;
+    question.waiting = question.hottest = waiting;
+    Result<admin::Holders> answer = ask_admin(settings, question);
+    if (!answer.ok()) return answer;
+    if (!answer->incomplete.empty()) held.incomplete = answer->incomplete;
+    held.truncated = held.truncated || answer->truncated;
+    for (admin::Lock& lock : answer->locks) {
+      if (waiting || lock.waiters == 0) held.locks.push_back(std::move(lock));
     }
   }
-  std::stable_sort(locks.begin(), locks.end(), [](const json& a, const json& b) {
-    const auto heat = [](const json& lock) {
-      return std::array{number(lock, "waiters"), longest_wait_ms(lock), held_ms(lock)};
-    };
-    return heat(a) > heat(b);
+  std::ranges::stable_sort(held.locks, std::greater(), [](const admin::Lock& lock) {
+    return std::tuple(lock.waiters, longest_wait_ms(lock), held_ms(lock));
   });
   return held;
 }
 
 Result<Look> look(const TopSettings& settings) {
-  const AdminAnswer status = ask_admin(settings, question_for("status", settings));
+  const auto status = ask_admin(settings, admin::StatusQuestion{search_of(settings)});
   if (!status.ok()) return status.error();
   const SteadyTime at = std::chrono::steady_clock::now();
-  const Result<json> locks = hottest(settings);
+  const Result<admin::Holders> locks = hottest(settings);
   if (!locks.ok()) return locks.error();
   Look found{status.value(), locks.value(), {}, at};
-  json question = question_for("clients", settings);
-  question["limit"] = kClientsLookedAt;
-  const AdminAnswer clients = ask_admin(settings, question);
-  if (clients.ok()) {
-    for (const json& client : member(clients.value(), "clients")) {
-      found.clients[text(client, "client_id")] = client;
-    }
+  admin::ClientsQuestion question{search_of(settings)};
+  question.limit = kClientsLookedAt;
+  if (const Result<admin::Clients> clients = ask_admin(settings, question); clients.ok()) {
+    for (const admin::Client& client : clients->clients) found.clients[client.client_id] = client;
   }
   return found;
 }
 
-// A second, between two looks.
-json rates(const Look& before, const Look& now) {
+// A count that has fallen is that of a restarted node.
+std::uint64_t rise(std::uint64_t before, std::uint64_t now) {
+  return now - std::min(before, now);
+}
+
+std::uint64_t per_second(std::uint64_t count, const Look& before, const Look& now) {
   const double seconds = std::chrono::duration<double>(now.at - before.at).count();
-  const std::map<std::string, json> earlier = statuses(before.status);
-  json found = json::object();
-  for (const char* name : {"grants", "releases", "refusals", "rejected"}) {
-    std::int64_t count = 0;
+  return std::llround(static_cast<double>(count) / std::max(seconds, 1e-3));
+}
+
+admin::Totals rates(const Look& before, const Look& now) {
+  using admin::Totals;
+  const auto earlier = statuses(before.status);
+  Totals found;
+  for (const auto total :
+       {&Totals::grants, &Totals::releases, &Totals::refusals, &Totals::rejected}) {
+    std::uint64_t count = 0;
     for (const auto& [id, node] : statuses(now.status)) {
-      if (!earlier.contains(id)) continue;
-      // Fewer than before: the node has been restarted.
-      count += std::max<std::int64_t>(
-          number(member(node, "totals"), name) - number(member(earlier.at(id), "totals"), name), 0);
+      if (earlier.contains(id)) count += rise(earlier.at(id)->totals.*total, node->totals.*total);
     }
-    found[name] =
-        static_cast<std::int64_t>(static_cast<double>(count) / std::max(seconds, 1e-3) + 0.5);
+    found.*total = per_second(count, before, now);
   }
   return found;
 }
@@ -137,112 +155,103 @@ std::string name_cell(const std::string& name) {
   return name.size() <= kKeyWidth ? name : name.substr(0, kKeyWidth - 1) + "+";
 }
 
-std::string describe_clients(const json& status) {
-  const json clients = member(status, "clients");
-  if (clients.empty()) return "clients   not judged: predict.mode is off";
-  const std::int64_t suspects = sum_of(status, "suspects", "clients");
-  const std::int64_t warming = sum_of(status, "warming", "clients");
-  const std::int64_t healthy =
-      std::max<std::int64_t>(0, sum_of(status, "profiles", "clients") - suspects - warming);
-  std::string line = "clients   " + std::to_string(healthy) + " healthy  " +
-                     std::to_string(suspects) + " suspect  " + std::to_string(warming) +
-                     " too new to judge";
-  const json causes = member(clients, "causes");
-  for (const auto& [cause, count] : causes.items()) {
-    line += "  " + cause + " " + count.dump();
+std::string describe_clients(const admin::NodeStatus& status) {
+  if (!status.clients) return "clients   not judged: predict.mode is off";
+  admin::JudgedClients all;
+  for (const auto& [id, node] : statuses(status)) {
+    if (!node->clients) continue;
+    all.profiles += node->clients->profiles;
+    all.suspects += node->clients->suspects;
+    all.warming += node->clients->warming;
   }
-  if (member(clients, "self_suspect") == true) line += "  (the node suspects itself)";
+  std::string line =
+      formatted("clients   {} healthy  {} suspect  {} too new to judge",
+                rise(all.suspects + all.warming, all.profiles), all.suspects, all.warming);
+  for (const auto& [cause, count] : status.clients->causes)
+    line += formatted("  {} {}", cause, count);
+  if (status.clients->self_suspect) line += "  (the node suspects itself)";
   return line;
 }
 
 // Suspects first, then who asks most.
-std::vector<json> busiest_clients(const Look& before, const Look& now) {
-  const double seconds = std::max(std::chrono::duration<double>(now.at - before.at).count(), 1e-3);
-  std::vector<json> clients;
+std::vector<BusyClient> busiest_clients(const Look& before, const Look& now) {
+  std::vector<BusyClient> clients;
   for (const auto& [id, client] : now.clients) {
     const auto earlier = before.clients.find(id);
-    const std::int64_t known = earlier == before.clients.end()
-                                   ? number(client, "operations")
-                                   : number(earlier->second, "operations");
-    const auto asked = std::max<std::int64_t>(number(client, "operations") - known, 0);
-    clients.push_back(client);
-    clients.back()["per_second"] =
-        static_cast<std::int64_t>(static_cast<double>(asked) / seconds + 0.5);
+    const admin::Client& known = earlier == before.clients.end() ? client : earlier->second;
+    clients.push_back({client, per_second(rise(known.operations, client.operations), before, now)});
   }
-  std::stable_sort(clients.begin(), clients.end(), [](const json& a, const json& b) {
-    const auto rank = [](const json& client) {
-      return std::pair(member(client, "suspect") == true, number(client, "per_second"));
-    };
-    return rank(a) > rank(b);
+  std::ranges::stable_sort(clients, std::greater(), [](const BusyClient& client) {
+    return std::pair(client.suspect, client.per_second);
   });
   clients.resize(std::min(clients.size(), kClientsShown));
   return clients;
 }
 
-std::string describe_client(const json& client) {
-  return formatted("{:<20}  {:>8}  {:>8}  {:>8}  {:>10}  {:5.2f}  {}", client_name(client),
-                   text(client, "sessions"), text(client, "holding"), text(client, "per_second"),
-                   format_duration(number(client, "silent_ms") * kMillisecond),
-                   client.value("score", 0.0), text(client, "cause"));
-}
-
-void describe_busiest(const std::vector<json>& clients, std::vector<std::string>& lines) {
+void describe_busiest(const std::vector<BusyClient>& clients, std::vector<std::string>& lines) {
   if (clients.empty()) return;
   lines.emplace_back(formatted("{:<20}  {:>8}  {:>8}  {:>8}  {:>10}  {:>5}  {}", "CLIENT",
                                "SESSIONS", "HOLDS", "A SECOND", "SILENT FOR", "SCORE", "CAUSE"));
-  for (const json& client : clients) lines.push_back(describe_client(client));
+  for (const BusyClient& client : clients) {
+    lines.push_back(formatted("{:<20}  {:>8}  {:>8}  {:>8}  {:>10}  {:5.2f}  {}",
+                              printable(client.name), client.sessions, client.holding,
+                              client.per_second,
+                              format_duration(client.silent_ms.value_or(0) * kMillisecond),
+                              client.score, client.cause.empty() ? "-" : client.cause));
+  }
   lines.emplace_back("");
 }
 
-std::string clock_line(const json& clock) {
-  const std::string line = "clock     " + text(clock, "state");
-  if (!clock.contains("half_width_ns")) return line + "  no bound: nothing is granted";
-  return line + "  +-" + format_duration(number(clock, "half_width_ns")) + "  sigma " +
-         format_duration(number(clock, "sigma_ns")) + "  source " + text(clock, "source");
+std::string clock_line(const admin::Clock& clock) {
+  const std::string line = "clock     " + clock.state;
+  if (!clock.half_width_ns) return line + "  no bound: nothing is granted";
+  return line + "  +-" + format_duration(*clock.half_width_ns) + "  sigma " +
+         format_duration(clock.sigma_ns.value_or(0)) + "  source " + clock.source;
 }
 
-std::string describe_lock(const json& lock) {
+std::string describe_lock(const admin::Lock& lock) {
   std::string holders;
-  for (const json& holder : member(lock, "holders")) {
+  for (const admin::Holder& holder : lock.holders) {
     if (holders.size() > 40) {
       holders += " ...";
       break;
     }
-    holders += (holders.empty() ? "" : ", ") + client_name(holder);
-    if (holder.contains("who")) holders += " (" + shown(holder, "who") + ")";
-    if (text(holder, "kept_for") == "suspended holder") holders += " suspended";
+    holders += (holders.empty() ? "" : ", ") + printable(holder.name);
+    if (!holder.who.empty()) holders += " (" + printable(holder.who) + ")";
+    if (holder.kept_for == admin::KeptFor::kSuspendedHolder) holders += " suspended";
   }
   return formatted("{:<{}}  {:<9}  {:>7}  {:>10}  {:>10}  {}", name_cell(lock_label(lock)),
-                   kKeyWidth, text(lock, "mode"), text(lock, "waiters"),
+                   kKeyWidth, lock.mode, lock.waiters,
                    format_duration(longest_wait_ms(lock) * kMillisecond),
                    format_duration(held_ms(lock) * kMillisecond), holders);
 }
 
-std::vector<std::string> describe(const Look& now, const json& rate,
-                                  const std::vector<json>& clients, std::size_t locks_max) {
-  const json& status = now.status;
+std::vector<std::string> describe(const Sample& sample, std::size_t locks_max) {
+  using admin::Figures;
+  const admin::NodeStatus& status = sample.status;
+  const admin::Totals& rate = sample.per_second;
   std::vector<std::string> lines{
-      text(status, "node") + "  version " + text(status, "version") + "  epoch " +
-          text(status, "epoch") + "  up " + format_duration(number(status, "uptime_s") * kSecond),
-      clock_line(member(status, "clock")),
-      "a second  grants " + text(rate, "grants") + "  releases " + text(rate, "releases") +
-          "  refusals " + text(rate, "refusals") + "  rejected datagrams " + text(rate, "rejected"),
-      "now       sessions " + std::to_string(sum_of(status, "sessions")) + "  locks " +
-          std::to_string(sum_of(status, "locks")) + "  waiters " +
-          std::to_string(sum_of(status, "waiters")),
+      formatted("{}  version {}  epoch {}  up {}", status.node, status.version, status.epoch,
+                format_duration(status.uptime_s * kSecond)),
+      clock_line(status.clock),
+      formatted("a second  grants {}  releases {}  refusals {}  rejected datagrams {}", rate.grants,
+                rate.releases, rate.refusals, rate.rejected),
+      formatted("now       sessions {}  locks {}  waiters {}", sum_of(status, &Figures::sessions),
+                sum_of(status, &Figures::locks), sum_of(status, &Figures::waiters)),
       describe_clients(status)};
-  std::istringstream health(describe_problems(status) + describe_members(status));
+  std::istringstream health(describe_problems(status.problems, status.ready) +
+                            describe_members(status));
   for (std::string line; std::getline(health, line);) lines.push_back(line);
   lines.emplace_back("");
-  describe_busiest(clients, lines);
+  describe_busiest(sample.clients, lines);
   lines.emplace_back(formatted("{:<{}}  {:<9}  {:>7}  {:>10}  {:>10}  {}", "LOCK", kKeyWidth,
                                "MODE", "WAITING", "LONGEST", "HELD FOR", "BY"));
-  for (const json& lock : now.held["locks"]) {
+  for (const admin::Lock& lock : sample.locks) {
     if (locks_max-- == 0) break;
     lines.push_back(describe_lock(lock));
   }
-  if (now.held["locks"].empty() || now.held.contains("incomplete"))
-    lines.push_back(with_unknown(now.held, "", "nothing is locked"));
+  if (sample.locks.empty() || !sample.incomplete.empty())
+    lines.push_back(with_unknown(sample, "", "nothing is locked"));
   return lines;
 }
 
@@ -285,15 +294,11 @@ class Screen {
 };
 
 void show(const Screen& screen, const Report& report, const Look& before, const Look& now) {
-  const json rate = rates(before, now);
-  const std::vector<json> clients = busiest_clients(before, now);
-  if (screen.used()) return screen.show(describe(now, rate, clients, kLocksLookedAt));
+  const Sample sample{now.held, now.status, rates(before, now), busiest_clients(before, now)};
+  if (screen.used()) return screen.show(describe(sample, kLocksLookedAt));
   std::string plain;
-  for (const std::string& line : describe(now, rate, clients, kLocksShownPlain))
-    plain += line + "\n";
-  json object = now.held;
-  object.update({{"status", now.status}, {"per_second", rate}, {"clients", clients}});
-  report.result(object, plain);
+  for (const std::string& line : describe(sample, kLocksShownPlain)) plain += line + "\n";
+  report.answer(sample, plain);
 }
 
 }  // namespace

@@ -2,7 +2,10 @@
 
 #include <map>
 
+#include <nlohmann/json.hpp>
 #include "hw/os/whole_file.hpp"
+
+#include "src/answers/clock.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/clock/output.hpp"
 #include "src/command/clock/report/document.hpp"
@@ -18,9 +21,9 @@ constexpr std::size_t kForecastValuesMax =
     250'000;  // of a report: the model takes most of its time
 
 Result<std::string> fetch_clock_recording(const Settings& settings) {
-  const AdminAnswer answer = ask_admin(settings, {{"command", "clock_recording"}});
+  const auto answer = ask_admin(settings, admin::ClockRecordingQuestion());
   if (!answer.ok()) return answer.error();
-  std::optional<std::string> bytes = from_base64(text(answer.value(), "recording"));
+  std::optional<std::string> bytes = from_base64(answer->recording);
   if (!bytes) return Error{"the node's answer holds no recording"};
   return *std::move(bytes);
 }

@@ -2,6 +2,8 @@
 #include <unistd.h>
 
 #include "hw/client/key_file.hpp"
+#include "src/answers/status.hpp"
+#include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
@@ -15,10 +17,10 @@ Findings ask_node(const std::string& socket) {
   cli::Settings settings;
   settings.admin = socket;
   settings.timeout_ns = 4 * kSecond;
-  // The second question is answered by the lcores.
-  const cli::AdminAnswer status =
-      cli::ask_admin(settings, {{"command", "status"}, {"scope", "cluster"}});
-  if (!status.ok() || !cli::ask_admin(settings, {{"command", "holders"}, {"limit", 1}}).ok()) {
+  const auto status = cli::ask_admin(settings, cli::for_cluster<admin::StatusQuestion>());
+  admin::HoldersQuestion for_lcores;
+  for_lcores.limit = 1;
+  if (!status.ok() || !cli::ask_admin(settings, for_lcores).ok()) {
     return {{kNode,
              Level::kError,
              "the node hangs, or has crashed",
@@ -26,20 +28,19 @@ Findings ask_node(const std::string& socket) {
              {"journalctl -u driftlockd -n 50", "systemctl restart driftlockd"}}};
   }
   Findings findings;
-  for (const nlohmann::json& problem : cli::member(status.value(), "problems")) {
+  for (const admin::Problem& problem : status->problems) {
     findings.push_back({kNode,
-                        cli::text(problem, "level") == "error" ? Level::kError : Level::kWarning,
-                        cli::shown(problem, "text"),
-                        "remedy: " + cli::shown(problem, "remedy"),
+                        problem.level == admin::Level::kError ? Level::kError : Level::kWarning,
+                        printable(problem.text),
+                        "remedy: " + printable(problem.remedy),
                         {"driftlock status"}});
   }
   if (!findings.empty()) return findings;
-  if (cli::member(status.value(), "ready") == true)
-    return {{kNode, Level::kGood, "the node runs and grants locks", ""}};
+  if (status->ready) return {{kNode, Level::kGood, "the node runs and grants locks", ""}};
   return {{kNode,
            Level::kError,
            "the node grants no locks",
-           cli::shown(status.value(), "not_ready_because"),
+           printable(status->not_ready_because),
            {"driftlock status"}}};
 }
 
@@ -54,12 +55,12 @@ bool take_running_options(Site& site) {
   cli::Settings settings;
   settings.admin = node_socket(site);
   settings.timeout_ns = kSecond;
-  const cli::AdminAnswer answer = cli::ask_admin(settings, {{"command", "options"}});
-  if (!answer.ok()) return false;
-  for (const auto& option : answer.value().items()) {
+  const Result<admin::OptionValues> values = cli::ask_admin(settings, admin::OptionsQuestion());
+  if (!values.ok()) return false;
+  for (const auto& [name, value] : values.value()) {
     // A later release may have options that this one does not know.
-    static_cast<void>(set_option(
-        site.options, option.key() + "=" + cli::text(answer.value(), option.key().c_str())));
+    if (const OptionRow* row = find_option(name))
+      static_cast<void>(set_option(site.options, *row, value));
   }
   return true;
 }

@@ -444,15 +444,10 @@ int lock_command(const HoldSettings& settings, const Report& report) {
   return take_and_hold(settings, signals, report);
 }
 
-// The library's errors are texts, which end with the node's refusal if there is one.
 int fail_question(const Report& report, const Error& error) {
-  wire::Reply denied{};
-  denied.status = wire::Status::kDenied;
-  const bool is_denied =
-      error.message.ends_with(client::explain_refusal(denied)) ||
-      error.message.ends_with(std::string(": ") + wire::to_string(denied.status));
-  return is_denied ? report.fail(kExitRefused, "denied", error.message)
-                   : report.fail(kExitUnreachable, "no_answer", error.message);
+  return error.code == ErrorCode::kDenied
+             ? report.fail(kExitRefused, "denied", error.message)
+             : report.fail(kExitUnreachable, "no_answer", error.message);
 }
 
 void add_lock_command(CommandSyntax& parent) {

@@ -6,6 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "hw/os/socket_address.hpp"
+#include "src/answers/cluster.hpp"
+#include "src/base/printable.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/setup/cluster_plan.hpp"
 #include "src/command/words.hpp"
@@ -13,8 +15,6 @@
 
 namespace driftlock::cli {
 namespace {
-
-using nlohmann::json;
 
 struct AddSettings : Settings {
   ClusterWish wish;
@@ -53,20 +53,29 @@ bool is_among(const Prefixes& prefixes, const std::string& name) {
                              [&](std::string_view each) { return name.starts_with(each); });
 }
 
+// As --set takes it; empty if the node has no such option.
+std::string option_text(const admin::OptionValues& options, const std::string& name) {
+  const auto found = options.find(name);
+  if (found == options.end()) return "";
+  return std::visit([](const auto& value) { return formatted("{}", value); }, found->second);
+}
+
 // A socket at the asked node's own address moves to the new node's. One at another address, such as
 // the loopback or a wildcard, stays.
-std::string moved_address(const json& options, const char* name, const std::string& new_host) {
+std::string moved_address(const admin::OptionValues& options, const char* name,
+                          const std::string& new_host) {
   HostPort where;
   const std::optional<SocketAddress> host = SocketAddress::parse(new_host);
-  if (!host || !parse_host_port(text(options, name), where)) return text(options, name);
+  if (!host || !parse_host_port(option_text(options, name), where))
+    return option_text(options, name);
   const Endpoint old = parse_addresses(where.host).front().endpoint();
   for (const char* own : {"cluster.peer_address", "port.address", "cluster.address"}) {
-    for (const SocketAddress& each : parse_addresses(text(options, own))) {
+    for (const SocketAddress& each : parse_addresses(option_text(options, own))) {
       if (!each.is_any() && each.endpoint().same_host(old))
         return address_text(host->with_port(where.port).endpoint());
     }
   }
-  return text(options, name);
+  return option_text(options, name);
 }
 
 struct Inherited {
@@ -74,16 +83,16 @@ struct Inherited {
   std::vector<std::string> left_out;  // the names of options
 };
 
-Inherited inherit_options(const json& options, const std::string& new_host) {
+Inherited inherit_options(const admin::OptionValues& options, const std::string& new_host) {
   Inherited found;
   const Options defaults = default_options();
-  for (const auto& [name, value] : options.items()) {
+  for (const auto& [name, value] : options) {
     const OptionRow* row = find_option(name);
     if (row == nullptr || is_among(kPlannedOptions, name)) continue;
     const bool is_address = name == "metrics.address" || name == "admin.address";
     const std::string assignment =
         name + "=" +
-        (is_address ? moved_address(options, name.c_str(), new_host) : text(options, name.c_str()));
+        (is_address ? moved_address(options, name.c_str(), new_host) : option_text(options, name));
     Options changed = defaults;
     const bool is_default = set_option(changed, assignment).ok() &&
                             value_text(changed, *row) == value_text(defaults, *row);
@@ -99,67 +108,65 @@ Inherited inherit_options(const json& options, const std::string& new_host) {
 }
 
 // An id may be taken from a node that does not run, to replace its machine.
-Result<std::size_t> choose_node_id(const AddSettings& settings, const json& cluster,
+Result<std::size_t> choose_node_id(const AddSettings& settings, const admin::Cluster& cluster,
                                    const std::string& new_host) {
-  std::int64_t highest = 0;
+  std::uint16_t highest = 0;
   const std::optional<SocketAddress> host = SocketAddress::parse(new_host);
-  for (const json& node : member(cluster, "stopped"))
-    highest = std::max(highest, number(node, "node"));
-  for (const json& node : member(cluster, "nodes")) {
-    highest = std::max(highest, number(node, "node"));
-    if (member(node, "alive") != true) continue;
-    if (number(node, "node") == settings.node_id)
-      return Error{"node " + text(node, "node") + " runs, so its id is not free"};
-    if (HostPort at; host && parse_host_port(text(node, "address"), at) &&
+  for (const admin::StoppedMember& node : cluster.stopped) highest = std::max(highest, node.node);
+  for (const admin::Member& node : cluster.nodes) {
+    highest = std::max(highest, node.node);
+    if (!node.alive) continue;
+    if (node.node == settings.node_id)
+      return Error{formatted("node {} runs, so its id is not free", node.node)};
+    if (HostPort at; host && parse_host_port(node.address, at) &&
                      parse_addresses(at.host).front().endpoint().same_host(host->endpoint()))
-      return Error{"node " + text(node, "node") + " runs at " + new_host};
+      return Error{formatted("node {} runs at {}", node.node, new_host)};
   }
   return static_cast<std::size_t>(settings.node_id != 0 ? settings.node_id : highest + 1);
 }
 
-ClusterHeritage heritage_of(const json& answer, std::size_t node_id) {
+ClusterHeritage heritage_of(const admin::NodeFiles& files, std::size_t node_id) {
   ClusterHeritage heritage{node_id, {}};
-  for (const auto& [field, path] :
-       {std::pair("keys_file", "keys.toml"), std::pair("key_file", "cluster.key"),
-        std::pair("etcd_authority", "etcd-authority.pem"), std::pair("settings", "state/settings"),
-        std::pair("rotated_keys", "state/cluster-keys")}) {
-    if (std::string content = answer.value(field, ""); !content.empty())
-      heritage.files.push_back({path, std::move(content), 0600});
+  for (const auto& [content, path] :
+       {std::pair(files.keys_file, "keys.toml"), std::pair(files.key_file, "cluster.key"),
+        std::pair(files.etcd_authority, "etcd-authority.pem"),
+        std::pair(files.settings, "state/settings"),
+        std::pair(files.rotated_keys, "state/cluster-keys")}) {
+    if (!content.empty()) heritage.files.push_back({path, content, 0600});
   }
   return heritage;
 }
 
 // Lists the steps that are left for the operator. Each line begins with a newline.
-std::string describe_rest(const json& options, const Inherited& inherited) {
+std::string describe_rest(const admin::OptionValues& options, const Inherited& inherited) {
   std::string lines =
       "\nStart it before the next `cluster add`, which gives the same id unless it gets --id, and "
       "before `cluster rotate-key`.";
   for (const char* name : {"cluster.etcd_password_file", "cluster.etcd_ca_file",
                            "cluster.etcd_cert_file", "cluster.etcd_key_file"}) {
-    if (!options.value(name, "").empty())
-      lines += formatted("\nThe machine also needs the file {} ({}).", shown(options, name), name);
+    if (const std::string file = option_text(options, name); !file.empty())
+      lines += formatted("\nThe machine also needs the file {} ({}).", printable(file), name);
   }
   if (inherited.left_out.empty()) return lines;
-  return lines + "\nThese options of node " + text(options, "cluster.node_id") +
+  return lines + "\nThese options of node " + option_text(options, "cluster.node_id") +
          " describe its machine, and were not copied (see --dpdk, --ptp, --set): " +
          joined(inherited.left_out, ", ");
 }
 
 int cluster_add_command(const AddSettings& settings, const Report& report) {
   const std::string new_host = settings.node.substr(0, settings.node.find(','));
-  const AdminAnswer cluster = ask_admin(settings, {{"command", "cluster"}});
-  if (!cluster.ok()) return cluster.fail(report);
+  const Result<admin::Cluster> cluster = ask_admin(settings, admin::ClusterQuestion());
+  if (!cluster.ok()) return report.fail(cluster.error());
   const Result<std::size_t> id = choose_node_id(settings, cluster.value(), new_host);
   if (!id.ok()) return report.fail(kExitRefused, "in_use", id.error().message);
-  const AdminAnswer files =
-      ask_admin(settings, {{"command", "node_files"}, {"for", settings.node}});
-  if (!files.ok()) return files.fail(report);
-  const json options = member(files.value(), "options");
+  const auto files = ask_admin(settings, admin::NodeFilesOrder{{}, settings.node});
+  if (!files.ok()) return report.fail(files.error());
+  const admin::OptionValues& options = files->options;
   const Inherited inherited = inherit_options(options, new_host);
   ClusterWish wish = settings.wish;
   wish.nodes = {settings.node};
-  wish.etcd = text(options, "cluster.etcd_endpoints");
-  wish.runs_etcd = files.value().contains("etcd_authority");
+  wish.etcd = option_text(options, "cluster.etcd_endpoints");
+  wish.runs_etcd = !files->etcd_authority.empty();
   wish.assignments.insert(wish.assignments.begin(), inherited.assignments.begin(),
                           inherited.assignments.end());
   if (wish.directory.empty()) wish.directory = "cluster-node" + std::to_string(id.value());
@@ -182,7 +189,7 @@ int cluster_add_command(const AddSettings& settings, const Report& report) {
   report.result({{"directory", wish.directory},
                  {"nodes", plan->names},
                  {"node", id.value()},
-                 {"done_at", text(files.value(), "done_at")},
+                 {"done_at", files->done_at},
                  {"not_copied", inherited.left_out}},
                 wish.directory + " has the files of node " + std::to_string(id.value()) +
                     ", with the cluster's secrets. Next:\n  " + joined(plan->steps, "\n  ") +

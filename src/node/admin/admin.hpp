@@ -74,8 +74,8 @@ class Admin {
 [[nodiscard]] std::string answer_admin(const std::string& line, const NodeView& view,
                                        const std::string& metrics_url, const std::string& asker,
                                        AdminRole role = AdminRole::kOperator);
-// False only if the line is a question that changes nothing and reveals no secret.
-[[nodiscard]] bool is_order(const std::string& line);
+// The row of admin::kQuestions that the line asks for; never null.
+[[nodiscard]] Result<const admin::QuestionRow*> find_question_row(const std::string& line);
 // The answer to another node's PeerTopic::kAdmin. Both are in MessagePack.
 [[nodiscard]] std::string answer_peer(const std::string& bytes, const NodeView& view,
                                       cluster::NodeId from);

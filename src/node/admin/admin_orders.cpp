@@ -1,11 +1,8 @@
 #include "src/node/admin/admin_orders.hpp"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <thread>
-
-#include <nlohmann/json.hpp>
 
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/whole_cluster.hpp"
@@ -13,8 +10,6 @@
 
 namespace driftlock {
 namespace {
-
-using nlohmann::json;
 
 class ForceReleaseTask final : public EngineTask {
  public:
@@ -85,129 +80,122 @@ const char* await_stored_release(const NodeView& view, const LockKey& name) {
   }
 }
 
-json pass_to_owner(const NodeView& view, json order, cluster::NodeId owner,
-                   const std::string& asker) {
-  order["by"] = asker;
-  const NodeAnswers answers = ask_peers(view.for_peers(), order, owner);
-  if (answers.empty())
-    return {{"error", "the lock has no owner now; try again"}, {"reason", "unknown"}};
-  if (answers.front().answer.value("reason", "") != "no_answer") return answers.front().answer;
-  return {{"error", "it is unknown whether the lock was released; " + answers.front().failure()},
-          {"reason", "unknown"}};
+// Returns carry_out(name), at the lock's owner.
+template <typename Order, typename CarryOut>
+Result<typename Order::Answer> at_owner(const NodeView& view, const Order& order,
+                                        const CarryOut& carry_out) {
+  if (order.key.empty() || order.key.size() > kNameBytesMax)
+    return Error{order.command + " wants a key of 1 to 1024 bytes", ErrorCode::kUsage};
+  const std::string key = key_of_name(order.key);
+  const LockKey name{order.namespace_id,
+                     {reinterpret_cast<const std::uint8_t*>(key.data()), key.size()}};
+  const cluster::NodeId owner = is_for_cluster(view.for_peers(), order)
+                                    ? view.cluster.report().map.slots[slot_of(name)].owner.node
+                                    : 0;
+  if (owner == 0 || owner == view.node_id()) return carry_out(name);
+  const auto answers = ask_peers<typename Order::Answer>(view.for_peers(), order, owner);
+  if (answers.empty()) return Error{"the lock has no owner now; try again", ErrorCode::kUnknown};
+  const auto& of_owner = answers.front();
+  if (of_owner.ok() || of_owner.answer.error().code != ErrorCode::kNoAnswer) return of_owner.answer;
+  return Error{"it is unknown whether the lock was released; " + of_owner.failure(),
+               ErrorCode::kUnknown};
 }
 
-json take_back(const NodeView& view, const LockKey& name, const json& question) {
+Result<admin::Begun> take_back_here(const NodeView& view, const admin::TakeBackOrder& order,
+                                    const LockKey& name) {
   constexpr std::int64_t kGraceMaxMs = 86'400'000;
-  const std::int64_t grace_ms = question.value("grace_ms", std::int64_t{0});
-  if (grace_ms < 0 || grace_ms > kGraceMaxMs) return {{"error", "a grace is at most one day"}};
-  TakeBackTask task(name, question.value("token", std::uint64_t{0}),
-                    Duration(grace_ms * kMillisecond));
+  if (order.grace_ms < 0 || order.grace_ms > kGraceMaxMs)
+    return Error{"a grace is at most one day"};
+  TakeBackTask task(name, order.token, Duration(order.grace_ms * kMillisecond));
   for (const auto& lcore : view.lcores) lcore->shard->ask(task);
-  if (task.has_begun()) return {{"begun", true}};
-  return {{"error", "no client has that hold now, or too many holds are being taken back"},
-          {"reason", "not_held"}};
+  if (task.has_begun()) return admin::Begun();
+  return Error{"no client has that hold now, or too many holds are being taken back",
+               ErrorCode::kNotHeld};
 }
 
-json force_release(const NodeView& view, const LockKey& name, const json& question) {
-  ForceReleaseTask task(name, question.value("token", std::uint64_t{0}));
+Result<admin::Released> force_release_here(const NodeView& view,
+                                           const admin::ForceReleaseOrder& order,
+                                           const LockKey& name) {
+  ForceReleaseTask task(name, order.token);
   for (const auto& lcore : view.lcores) lcore->shard->ask(task);
-  const char* const unstored =
-      question.value("awaits_store", true) ? await_stored_release(view, name) : nullptr;
+  const char* const unstored = order.awaits_store ? await_stored_release(view, name) : nullptr;
   if (task.released() == 0 && unstored == nullptr) {
-    const char* const none = question.value("token", std::uint64_t{0}) != 0
-                                 ? "nobody holds it, or nobody by that token"
-                                 : "nobody holds it";
-    return {{"error", task.knows_holders()
-                          ? none
-                          : "nothing was released, and its holder is unknown: the node does not "
-                            "serve the lock now, or the holder has not reclaimed it yet"},
-            {"reason", "not_held"}};
+    const char* const none =
+        order.token != 0 ? "nobody holds it, or nobody by that token" : "nobody holds it";
+    return Error{task.knows_holders()
+                     ? none
+                     : "nothing was released, and its holder is unknown: the node does not "
+                       "serve the lock now, or the holder has not reclaimed it yet",
+                 ErrorCode::kNotHeld};
   }
-  json answer{{"released", task.released()}};
+  admin::Released answer{{}, task.released()};
   const std::string trouble = view.cluster.report().trouble;
-  if (unstored != nullptr) answer["warning"] = unstored + (trouble.empty() ? "" : ": " + trouble);
+  if (unstored != nullptr) answer.warning = unstored + (trouble.empty() ? "" : ": " + trouble);
   return answer;
 }
 
 }  // namespace
 
-json take_lock_answer(const NodeView& view, const json& question, const std::string& asker) {
-  const std::string command = question.value("command", "");
-  const std::string key = question.value("key", "");
-  const std::int64_t space = question.value("namespace", std::int64_t{0});
-  if (key.empty() || key.size() > kNameBytesMax || space < 0 || space > 65535)
-    return {{"error", command + " wants a key of 1 to 1024 bytes and a namespace of 0 to 65535"}};
-  if (is_for_cluster(view.for_peers(), question)) {
-    const cluster::NodeId owner =
-        view.cluster.report().map.slots[slot_named_by(question)].owner.node;
-    if (owner != 0 && owner != view.node_id()) return pass_to_owner(view, question, owner, asker);
-  }
-  const std::string known = key_of_name(key);
-  const LockKey name{static_cast<std::uint16_t>(space),
-                     {reinterpret_cast<const std::uint8_t*>(known.data()), known.size()}};
-  return (command == "take_back" ? take_back : force_release)(view, name, question);
+Result<admin::Released> force_release(const NodeView& view, const admin::ForceReleaseOrder& order) {
+  return at_owner(view, order,
+                  [&](const LockKey& name) { return force_release_here(view, order, name); });
 }
 
-json log_level_answer(const json& question) {
-  const std::string level = question.value("level", "");
-  if (!set_log_level(level)) {
-    return {{"error", "level is one of debug, info, warning, error, off"}};
-  }
-  return {{"level", level}};
+Result<admin::Begun> take_back(const NodeView& view, const admin::TakeBackOrder& order) {
+  return at_owner(view, order,
+                  [&](const LockKey& name) { return take_back_here(view, order, name); });
 }
 
-json reload_keys_answer(const NodeView& view) {
+Result<admin::LogLevelSet> log_level_answer(const admin::LogLevelOrder& order) {
+  if (!set_log_level(order.level)) return Error{"level is one of debug, info, warning, error, off"};
+  return admin::LogLevelSet{{}, order.level};
+}
+
+Result<admin::KeysReloaded> reload_keys_answer(const NodeView& view) {
   const std::uint64_t ended_before = sum_of(view.lcores, &EngineGauges::sessions_withdrawn);
   const std::shared_ptr<const Tenants> before = view.settings.tenants();
-  const Status reloaded = view.reload_keys();
-  if (!reloaded.ok()) return {{"error", reloaded.error().message}};
+  if (const Status reloaded = view.reload_keys(); !reloaded.ok()) return reloaded.error();
   compare_with_peers(view.for_settings());
-  json others = json::array();
+  admin::KeysReloaded answer;
+  answer.reloaded = view.options.auth.keys_file;
   for (const auto& [node, options] : view.agreement.differences()) {
-    if (std::ranges::count(options, "auth.keys_file") != 0) others.push_back(node);
+    if (std::ranges::count(options, "auth.keys_file") != 0)
+      answer.nodes_with_other_keys.push_back(node);
   }
-  json revoked = json::array();
   const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
   for (const auto& [id, key] : tenants->keys) {
-    if (key.is_from_file && key.is_revoked) revoked.push_back(id);
+    if (key.is_from_file && key.is_revoked) answer.revoked_ids.push_back(id);
   }
-  json removed = json::array();
   for (const auto& [id, key] : before->keys) {
-    if (key.is_from_file && !tenants->keys.contains(id)) removed.push_back(id);
+    if (key.is_from_file && !tenants->keys.contains(id)) answer.removed_ids.push_back(id);
   }
-  return {{"reloaded", view.options.auth.keys_file},
-          {"removed_ids", std::move(removed)},
-          {"revoked_ids", std::move(revoked)},
-          {"nodes_with_other_keys", std::move(others)},
-          {"sessions_of_former_keys", sum_of(view.lcores, &EngineGauges::sessions_of_former_keys)},
-          {"sessions_ended", sum_of(view.lcores, &EngineGauges::sessions_withdrawn) - ended_before},
-          {"sessions_in_clear", sum_of(view.lcores, &EngineGauges::sessions_in_clear)},
-          {"edited_options", view.edited_options()}};
+  answer.sessions_of_former_keys = sum_of(view.lcores, &EngineGauges::sessions_of_former_keys);
+  answer.sessions_ended = sum_of(view.lcores, &EngineGauges::sessions_withdrawn) - ended_before;
+  answer.sessions_in_clear = sum_of(view.lcores, &EngineGauges::sessions_in_clear);
+  answer.edited_options = view.edited_options();
+  return answer;
 }
 
-json rehearse_answer(const NodeView& view, const json& question) {
-  if (view.rehearsal == nullptr) {
-    return {{"error", "faults can be set where clock.source = \"simulated\""}};
-  }
-  constexpr std::array kFaults{"unreadable", "unsynchronized", "offset_ns",
-                               "drift_ppb",  "noise_ns",       "max_error_ns"};
-  const auto is_asked = [&question](const char* name) { return question.contains(name); };
-  if (question.size() > 1 + question.count("scope") && std::ranges::none_of(kFaults, is_asked)) {
-    return {{"error",
-             "no such fault; there are unreadable, unsynchronized, offset_ns, drift_ppb, noise_ns "
-             "and max_error_ns"}};
+Result<admin::ClockFaultsSet> rehearse_answer(const NodeView& view,
+                                              const admin::RehearseOrder& order) {
+  if (view.rehearsal == nullptr)
+    return Error{"faults can be set where clock.source = \"simulated\""};
+  if (order.has_unknown_field) {
+    return Error{
+        "no such fault; there are unreadable, unsynchronized, offset_ns, drift_ppb, noise_ns and "
+        "max_error_ns"};
   }
   SimulatedFaults faults = view.rehearsal->faults();
-  faults.unreadable = question.value("unreadable", faults.unreadable);
-  faults.unsynchronized = question.value("unsynchronized", faults.unsynchronized);
-  faults.offset_ns = question.value("offset_ns", faults.offset_ns);
-  faults.drift_ppb = question.value("drift_ppb", faults.drift_ppb);
-  faults.noise_ns = question.value("noise_ns", faults.noise_ns);
-  faults.max_error_ns = question.value("max_error_ns", faults.max_error_ns);
+  faults.unreadable = order.unreadable.value_or(faults.unreadable);
+  faults.unsynchronized = order.unsynchronized.value_or(faults.unsynchronized);
+  faults.offset_ns = order.offset_ns.value_or(faults.offset_ns);
+  faults.drift_ppb = order.drift_ppb.value_or(faults.drift_ppb);
+  faults.noise_ns = order.noise_ns.value_or(faults.noise_ns);
+  faults.max_error_ns = order.max_error_ns.value_or(faults.max_error_ns);
   view.rehearsal->set_faults(faults);
-  return {{"unreadable", faults.unreadable}, {"unsynchronized", faults.unsynchronized},
-          {"offset_ns", faults.offset_ns},   {"drift_ppb", faults.drift_ppb},
-          {"noise_ns", faults.noise_ns},     {"max_error_ns", faults.max_error_ns}};
+  return admin::ClockFaultsSet{{},
+                               {faults.unreadable, faults.unsynchronized, faults.offset_ns,
+                                faults.drift_ppb, faults.noise_ns, faults.max_error_ns}};
 }
 
 }  // namespace driftlock

@@ -2,23 +2,20 @@
 // is carried out goes to the audit log (admin_answers.cpp).
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
-
+#include "src/answers/tenants.hpp"
 #include "src/node/node_view.hpp"
 
 namespace driftlock {
 
-// {"command": "force_release", "namespace": 0, "key": "...", "token": 0}: takes the lock from its
-// holders at once, whatever they were promised; with a token, from the one that has it.
-// {"command": "take_back", ..., "token": 7, "grace_ms": 0}: begins to take that hold back; see
-// TakeBacks.
-[[nodiscard]] nlohmann::json take_lock_answer(const NodeView& view, const nlohmann::json& question,
-                                              const std::string& asker);
-// {"command": "log_level", "level": "debug"}
-[[nodiscard]] nlohmann::json log_level_answer(const nlohmann::json& question);
-// {"command": "reload_keys"}: as SIGHUP does.
-[[nodiscard]] nlohmann::json reload_keys_answer(const NodeView& view);
-// {"command": "rehearse", ...}: faults of a simulated clock.
-[[nodiscard]] nlohmann::json rehearse_answer(const NodeView& view, const nlohmann::json& question);
+// These two go to the lock's owner, if the order is for the cluster.
+[[nodiscard]] Result<admin::Released> force_release(const NodeView& view,
+                                                    const admin::ForceReleaseOrder& order);
+[[nodiscard]] Result<admin::Begun> take_back(const NodeView& view,
+                                             const admin::TakeBackOrder& order);
+[[nodiscard]] Result<admin::LogLevelSet> log_level_answer(const admin::LogLevelOrder& order);
+// As SIGHUP does.
+[[nodiscard]] Result<admin::KeysReloaded> reload_keys_answer(const NodeView& view);
+[[nodiscard]] Result<admin::ClockFaultsSet> rehearse_answer(const NodeView& view,
+                                                            const admin::RehearseOrder& order);
 
 }  // namespace driftlock

@@ -1,7 +1,7 @@
 #include "src/node/admin/client_answers.hpp"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
+#include <map>
 #include <tuple>
 #include <unordered_map>
 #include <vector>
@@ -14,10 +14,7 @@
 namespace driftlock {
 namespace {
 
-using nlohmann::json;
-
-constexpr std::int64_t kShownDefault = 100;
-constexpr std::int64_t kShownMax = 10'000;
+constexpr std::size_t kShownMax = 100'000;
 
 struct ClientLine {
   std::uint32_t delay_max_us = 0;
@@ -133,62 +130,68 @@ void add_sessions(const ProfileTable& profiles, ClientLines& clients) {
   }
 }
 
-json finding_answer(const ClientFinding& finding) {
-  json answer{
-      {"text", finding.sentence()}, {"session_id", finding.session_id},
-      {"name", finding.name},       {"program", finding.program},
-      {"cause", finding.cause},     {"suspect", finding.kind == ClientFinding::Kind::kSuspect},
-      {"what", finding.what},       {"for_ms", finding.for_ns / kMillisecond},
-      {"locks", finding.locks},     {"holds", finding.holds},
-      {"waiters", finding.waiters}, {"done", finding.done}};
+admin::Finding finding_answer(const ClientFinding& finding) {
+  admin::Finding answer{.text = finding.sentence(),
+                        .session_id = finding.session_id,
+                        .name = finding.name,
+                        .program = finding.program,
+                        .cause = finding.cause,
+                        .suspect = finding.kind == ClientFinding::Kind::kSuspect,
+                        .what = finding.what,
+                        .for_ms = finding.for_ns / kMillisecond,
+                        .locks = finding.locks,
+                        .holds = finding.holds,
+                        .waiters = finding.waiters,
+                        .done = finding.done};
   if (finding.warning && finding.warning->forecast) {
     const Forecast& forecast = *finding.warning->forecast;
-    answer["forecast"] = {
-        {"resource", resource_name(*finding.warning)}, {"used", finding.warning->amount.used},
-        {"limit", finding.warning->amount.limit},      {"probability", forecast.probability},
-        {"earliest_s", forecast.earliest_s},           {"latest_s", forecast.latest_s},
-        {"confidence", Forecast::kConfidence}};
+    answer.forecast = {.resource = std::string(resource_name(*finding.warning)),
+                       .used = finding.warning->amount.used,
+                       .limit = finding.warning->amount.limit,
+                       .probability = forecast.probability,
+                       .earliest_s = forecast.earliest_s,
+                       .latest_s = forecast.latest_s,
+                       .confidence = Forecast::kConfidence};
   }
   return answer;
 }
 
-json line_answer(const ClientLine& line, const ClockReading& now) {
-  json answer{{"client_id", line.client_id},   {"sessions", line.sessions},
-              {"operations", line.operations}, {"holding", line.holding},
-              {"score", line.worst.score},     {"suspect", line.worst.suspect}};
-  answer["shortest_term_ns"] =
+admin::Client line_answer(const HoldsView& view, const ClientLine& line, const ClockReading& now) {
+  admin::Client answer{.client_id = line.client_id,
+                       .name = view.names.of(line.client_id),
+                       .sessions = line.sessions,
+                       .operations = line.operations,
+                       .holding = line.holding,
+                       .score = line.worst.score,
+                       .suspect = line.worst.suspect,
+                       .clock_off_ns = line.clock_off_ns};
+  answer.shortest_term_ns =
       std::max(shortest_term_for(line.delay_max_us * kMicrosecond), 10 * kMillisecond);
-  for (const ClientFinding* finding : line.findings) {
-    answer["findings"].push_back(finding_answer(*finding));
-  }
-  for (std::size_t i = 0; i < kDetectorNames.size() && line.worst.session_id != 0; ++i) {
-    const std::optional<float>& opinion = line.worst.opinions[i];
-    answer["detectors"][kDetectorNames[i]] = opinion ? json(*opinion) : json();
-  }
+  for (const ClientFinding* finding : line.findings)
+    answer.findings.push_back(finding_answer(*finding));
+  for (std::size_t i = 0; i < kDetectorNames.size() && line.worst.session_id != 0; ++i)
+    answer.detectors[kDetectorNames[i]] = line.worst.opinions[i];
   const Delays& delays = line.worst.delays;
   for (const auto& [name, delay_ns] : {std::pair("host_ns", delays.host_ns),
                                        {"path_ns", delays.path_ns},
                                        {"node_ns", delays.node_ns}}) {
-    if (delay_ns > 0.0F) answer["delays"][name] = std::llround(delay_ns);
+    if (delay_ns > 0.0F) answer.delays[name] = std::llround(delay_ns);
   }
   if (delays.slow_place() != nullptr)
-    answer["slow"] = {{"where", delays.slow_place()}, {"by_ns", std::llround(delays.longest_ns())}};
-  if (line.clock_off_ns != 0) answer["clock_off_ns"] = line.clock_off_ns;
+    answer.slow = {delays.slow_place(), std::llround(delays.longest_ns())};
   if (line.worst.suspect || line.worst.trend.evidence > 0.0F)
-    answer["cause"] = to_string(line.worst.cause);
-  if (now.state != ClockState::kLost) {
-    answer["silent_ms"] =
+    answer.cause = to_string(line.worst.cause);
+  if (now.state != ClockState::kLost)
+    answer.silent_ms =
         std::max<Nanoseconds>(now.tai.middle() - line.heard_tai_ns, 0) / kMillisecond;
-  }
   return answer;
 }
 
-}  // namespace
-
-json clients_list_answer(const HoldsView& view, const json& question) {
+// The first `limit` of this node's clients.
+Result<admin::Clients> own_clients(const HoldsView& view, const admin::Search& question) {
   const PredictorReport report = view.predictor.report();
   if (view.lcores.front()->profiles == nullptr || report.mode == PredictionMode::kOff) {
-    return {{"error", "clients are not profiled: predict.mode is \"off\""}};
+    return Error{"clients are not profiled: predict.mode is \"off\""};
   }
   ClientLines clients;
   for (const auto& lcore : view.lcores) add_sessions(*lcore->profiles, clients);
@@ -216,16 +219,65 @@ json clients_list_answer(const HoldsView& view, const json& question) {
   std::vector<ClientLine> lines;
   lines.reserve(clients.size());
   for (const auto& [id, line] : clients) lines.push_back(line);
-  const auto limit = static_cast<std::size_t>(
-      std::clamp<std::int64_t>(question.value("limit", kShownDefault), 1, kShownMax));
-  const std::size_t shown = std::min(limit, lines.size());
-  std::partial_sort(lines.begin(), lines.begin() + static_cast<std::ptrdiff_t>(shown), lines.end(),
-                    [](const ClientLine& a, const ClientLine& b) { return a.rank() > b.rank(); });
+  std::ranges::sort(lines, std::greater(),
+                    [](const ClientLine& line) { return std::pair(line.rank(), line.client_id); });
   const ClockReading now = view.clock.now();
-  json answers = json::array();
-  for (std::size_t i = 0; i < shown; ++i) answers.push_back(line_answer(lines[i], now));
-  for (json& client : answers) client["name"] = view.names.of(client["client_id"]);
-  return {{"clients", std::move(answers)}, {"truncated", shown < lines.size()}};
+  admin::Clients answer;
+  for (const ClientLine& line :
+       std::span(lines).first(std::min<std::size_t>(lines.size(), question.limit)))
+    answer.clients.push_back(line_answer(view, line, now));
+  answer.truncated = answer.clients.size() < lines.size();
+  return answer;
+}
+
+auto rank_of(const admin::Client& client) {
+  return std::tuple(client.suspect, !client.findings.empty(), client.score, client.operations,
+                    client.client_id);
+}
+
+// Counts add up. The judgement is that of the node which thinks worst of the client.
+void add_client(admin::Client part, admin::Client& sum) {
+  if (rank_of(sum) < rank_of(part)) std::swap(part, sum);
+  sum.sessions += part.sessions;
+  sum.operations += part.operations;
+  sum.holding += part.holding;
+  sum.findings.append_range(part.findings);
+  if (part.silent_ms) sum.silent_ms = std::min(*part.silent_ms, sum.silent_ms.value_or(kNever));
+}
+
+}  // namespace
+
+Result<admin::Clients> clients_answer(const HoldsView& view,
+                                      const admin::ClientsQuestion& question) {
+  const std::size_t skip = std::min(question.skip, kShownMax);
+  const std::size_t limit = std::clamp<std::int64_t>(question.limit, 1, kShownMax);
+  admin::ClientsQuestion asked = question;
+  asked.skip = 0;
+  asked.limit = static_cast<std::int64_t>(skip + limit);
+  auto answers = gather(view, asked, own_clients(view, asked));
+  if (std::ranges::none_of(answers, &NodeAnswer<admin::Clients>::ok))
+    return std::ranges::find(answers, view.node_id(), &NodeAnswer<admin::Clients>::node)->answer;
+  admin::Clients joined;
+  std::map<std::uint64_t, admin::Client> by_id;
+  for (auto& each : answers) {
+    if (!each.ok()) {
+      joined.note_incomplete(each.failure());
+      continue;
+    }
+    joined.truncated = joined.truncated || each.answer->truncated;
+    for (const admin::Client& client : each.answer->clients) {
+      const auto [sum, is_new] = by_id.try_emplace(client.client_id, client);
+      if (!is_new) add_client(client, sum->second);
+    }
+  }
+  std::multimap<decltype(rank_of({})), const admin::Client*, std::greater<>> ranked;
+  for (const auto& [id, client] : by_id) ranked.emplace(rank_of(client), &client);
+  joined.truncated = joined.truncated || ranked.size() > skip + limit;
+  std::size_t place = 0;
+  for (const auto& [rank, client] : ranked) {
+    if (place++ >= skip && joined.clients.size() < limit) joined.clients.push_back(*client);
+  }
+  return joined;
 }
 
 }  // namespace driftlock

@@ -2,14 +2,12 @@
 // it were about to fail. Asked by the admin thread.
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
-
+#include "src/answers/clients.hpp"
 #include "src/node/node_view.hpp"
 
 namespace driftlock {
 
-// {"command": "clients", "limit": 100}: suspects first, then the busiest.
-[[nodiscard]] nlohmann::json clients_list_answer(const HoldsView& view,
-                                                 const nlohmann::json& question);
+[[nodiscard]] Result<admin::Clients> clients_answer(const HoldsView& view,
+                                                    const admin::ClientsQuestion& question);
 
 }  // namespace driftlock

@@ -1,7 +1,5 @@
 #include "src/node/admin/etcd_answers.hpp"
 
-#include <nlohmann/json.hpp>
-
 #include "src/node/admin/cluster_problems.hpp"
 
 namespace driftlock {
@@ -42,15 +40,15 @@ void judge_etcd_certificate(const Options& options, Problems& problems) {
                       expiry->text, expiry->remedy});
 }
 
-nlohmann::json with_etcd_files(const NodeView& view, nlohmann::json files) {
+Result<admin::NodeFiles> with_etcd_files(const NodeView& view, admin::NodeFiles files) {
   const Result<std::string> authority = OwnEtcd(view.options.cluster).read_authority();
-  if (!authority.ok()) return {{"error", authority.error().message}};
+  if (!authority.ok()) return authority.error();
   if (authority->empty()) return files;
-  files["etcd_authority"] = authority.value();
+  files.etcd_authority = authority.value();
   std::string endpoints;
   for (const std::string& url : voter_urls(view.cluster.report().etcd_members))
     endpoints += (endpoints.empty() ? "" : ",") + url;
-  if (!endpoints.empty()) files["options"]["cluster.etcd_endpoints"] = endpoints;
+  if (!endpoints.empty()) files.options["cluster.etcd_endpoints"] = endpoints;
   return files;
 }
 
@@ -69,11 +67,12 @@ Nanoseconds wait_before_removal(const ClusterReport& report, const ClockReading&
 }
 
 // The member may be left from a removal that etcd refused, or from a node that never started.
-void remove_etcd_member(const NodeView& view, std::int64_t node_id, nlohmann::json& answer) {
-  if (answer.contains("error") && answer.value("reason", "") != "no_such_node") return;
+void remove_etcd_member(const NodeView& view, std::int64_t node_id,
+                        Result<admin::Removing>& answer) {
+  if (!answer.ok() && answer.error().code != ErrorCode::kNoSuchNode) return;
   EtcdMembers members = view.cluster.report().etcd_members;
   auto found = std::ranges::find(members, OwnEtcd::name_of(node_id), &EtcdMember::name);
-  if (found == members.end() && !answer.contains("error"))
+  if (found == members.end() && answer.ok())
     found = std::ranges::find(members, "", &EtcdMember::name);
   if (found == members.end()) return;
   const EtcdMember member = *found;
@@ -83,13 +82,13 @@ void remove_etcd_member(const NodeView& view, std::int64_t node_id, nlohmann::js
   Result<EtcdMembers> left = etcd.list(voter_urls(members));
   if (left.ok() && std::ranges::count(left.value(), member.id, &EtcdMember::id) != 0)
     left = etcd.remove(member);
-  answer = {{"removing", node_id}};
+  answer = admin::Removing{{}, node_id};
   if (!left.ok()) {
-    answer["etcd_keeps_member"] = true;
-    answer["warning"] =
+    answer->etcd_keeps_member = true;
+    answer->warning =
         "etcd still has the node's member, so repeat the command: " + left.error().message;
   } else if (left->size() < 3) {
-    answer["warning"] = "etcd has fewer than three members now, and stops if one of them fails";
+    answer->warning = "etcd has fewer than three members now, and stops if one of them fails";
   }
 }
 

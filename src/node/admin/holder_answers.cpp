@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bitset>
 #include <set>
+
 #include "src/base/printable.hpp"
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/whole_cluster.hpp"
@@ -11,22 +12,14 @@
 namespace driftlock {
 namespace {
 
-using nlohmann::json;
-
-json owner_answer(const HoldsView& view, const HoldOwner& owner) {
-  json answer;
-  describe_owner(view.names, owner,
-                 [&answer](const char* name, const auto& value) { answer[name] = value; });
-  return answer;
-}
 using SlotBits = std::bitset<kSlotCount>;
+using HoldersParts = NodeAnswers<HoldersPart>;
 
 constexpr std::size_t kLocksShownMax = 100'000;
 constexpr std::size_t kClaimsOfHottest = 4;  // of each kind, for each lock
 
-std::size_t locks_wanted(const json& question) {
-  return static_cast<std::size_t>(
-      std::clamp<std::int64_t>(question.value("limit", std::int64_t{100}), 1, kLocksShownMax));
+std::size_t locks_wanted(const admin::Search& question) {
+  return static_cast<std::size_t>(std::clamp<std::int64_t>(question.limit, 1, kLocksShownMax));
 }
 
 // The slots of which the lcores know every holder. If a lock is named, only that lock counts.
@@ -58,87 +51,86 @@ class KnownSlots final : public EngineTask {
   SlotBits slots_;
 };
 
-json holder_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
-                   const LockLook::Holder& holder) {
+admin::KeptFor kept_for(const LockLook::Holder& holder) {
+  using enum admin::KeptFor;
+  if (holder.is_suspended) return kSuspendedHolder;
+  if (holder.kind == wire::ClaimantKind::kKeptForGroup) return kGroup;
+  return holder.kind == wire::ClaimantKind::kGrantedEarly ? kEarlyGrant : kNothing;
+}
+
+admin::Holder holder_of(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
+                        const LockLook::Holder& holder) {
   const ClockReading& now = look.taken_at();
   HoldRecord hold = record_of(look, entry, holder);
   const bool is_recorded = view.history.complete(hold);
-  json answer = owner_answer(view, *hold.owner);
-  answer.update({{"session_id", holder.session_id},
-                 {"token", holder.token},
-                 {"lease_end_ns", holder.lease_end_ns},
-                 {"since_ms", std::max<Nanoseconds>(hold.arrived_ns - instant_of(hold.began), 0) /
-                                  kMillisecond},
-                 {"permits", holder.permits}});
-  if (is_recorded && !hold.has_grant) answer["may_be_older"] = true;
-  if (holder.kind == wire::ClaimantKind::kKeptForGroup) answer["kept_for"] = "group";
-  if (holder.kind == wire::ClaimantKind::kGrantedEarly) answer["kept_for"] = "early grant";
-  if (holder.is_suspended) answer["kept_for"] = "suspended holder";
-  if (holder.kept_until_ns != 0) answer["kept_until_ns"] = holder.kept_until_ns;
+  admin::Holder answer{claimant_of(view.names, *hold.owner)};
+  answer.session_id = holder.session_id;
+  answer.token = holder.token;
+  answer.lease_end_ns = holder.lease_end_ns;
+  answer.since_ms =
+      std::max<Nanoseconds>(hold.arrived_ns - instant_of(hold.began), 0) / kMillisecond;
+  answer.permits = holder.permits;
+  answer.may_be_older = is_recorded && !hold.has_grant;
+  answer.kept_for = kept_for(holder);
+  answer.kept_until_ns = holder.kept_until_ns;
   if (now.state != ClockState::kLost) {
     // As the grantor counts: until `earliest` is past the lease's end.
-    answer["remaining_ms"] =
-        std::max<Nanoseconds>(
-            std::max(holder.lease_end_ns, holder.kept_until_ns) - now.tai.earliest, 0) /
-        kMillisecond;
+    const Nanoseconds end_ns = std::max(holder.lease_end_ns, holder.kept_until_ns);
+    answer.remaining_ms = std::max<Nanoseconds>(end_ns - now.tai.earliest, 0) / kMillisecond;
   }
   return answer;
 }
 
-json entry_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
-                  std::size_t claims_max) {
+admin::NamedLock name_of(const LockLook& look, const LockLook::Entry& entry) {
+  return {{entry.namespace_id}, look.name_of(entry)};
+}
+
+admin::Lock lock_of(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
+                    std::size_t claims_max) {
   const std::span holders =
       std::span(look.holders())
           .subspan(entry.holder_first, std::min(entry.holder_count, claims_max));
-  json answer{{"namespace", entry.namespace_id},
-              {"key", look.name_of(entry)},
-              {"lcore", entry.lcore},
-              {"mode", holders.empty() ? "none" : entry.mode(holders.front())},
-              {"holders", json::array()},
-              {"holder_count", entry.holders},
-              {"waiters", entry.waiters}};
+  admin::Lock lock{name_of(look, entry)};
+  lock.mode = holders.empty() ? "none" : entry.mode(holders.front());
+  lock.lcore = entry.lcore;
+  lock.node = view.node_id();
+  if (!holders.empty() && entry.permits_max != kRwPermits) lock.permits_max = entry.permits_max;
   for (const LockLook::Holder& holder : holders)
-    answer["holders"].push_back(holder_answer(view, look, entry, holder));
-  if (answer["mode"] == "semaphore") answer["permits_max"] = entry.permits_max;
-  if (!view.is_alone()) answer["node"] = view.node_id();
-  return answer;
+    lock.holders.push_back(holder_of(view, look, entry, holder));
+  lock.holder_count = entry.holders;
+  lock.waiters = entry.waiters;
+  return lock;
 }
 
-json queue_answer(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
-                  std::size_t claims_max) {
-  json queue = json::array();
+std::vector<admin::Waiter> queue_of(const HoldsView& view, const LockLook& look,
+                                    const LockLook::Entry& entry, std::size_t claims_max) {
+  std::vector<admin::Waiter> queue;
   for (const auto& waiter :
        std::span(look.waiters())
            .subspan(entry.waiter_first, std::min(entry.waiter_count, claims_max))) {
-    queue.push_back(owner_answer(view, {waiter.client_id, waiter.session_id,
-                                        look.text(waiter.description), waiter.address}));
-    queue.back()["waited_ms"] = waiter.waited_us / 1000;
+    queue.push_back({claimant_of(view.names, {waiter.client_id, waiter.session_id,
+                                              look.text(waiter.description), waiter.address}),
+                     waiter.waited_us / 1000});
   }
   return queue;
 }
 
-void add_forecast(const std::vector<ContendedLock>& contended, json& lock) {
-  const auto& name = lock["key"].get_ref<const std::string&>();
+void add_forecast(const std::vector<ContendedLock>& contended, admin::Lock& lock) {
   for (const ContendedLock& each : contended) {
-    if (each.name != name || lock["namespace"] != each.namespace_id) continue;
-    lock["rising"] = each.is_rising();
-    if (each.expected_wait_ns != 0) lock["expected_wait_ns"] = each.expected_wait_ns;
+    if (each.name != lock.key || each.namespace_id != lock.namespace_id) continue;
+    lock.rising = each.is_rising();
+    lock.expected_wait_ns = each.expected_wait_ns;
   }
 }
 
-json deadlocks_answer(const LockLook& look) {
-  json deadlocks = json::array();
+std::vector<admin::Deadlock> deadlocks_of(const LockLook& look) {
+  std::vector<admin::Deadlock> deadlocks;
   for (const std::vector<WaitEdge>& cycle : find_deadlocks(look.wait_edges())) {
-    json edges = json::array();
+    admin::Deadlock& edges = deadlocks.emplace_back();
     for (const WaitEdge& edge : cycle) {
-      const LockLook::Entry& entry = look.entries()[edge.lock];
-      edges.push_back({{"session_id", edge.waiter},
-                       {"waits_for", edge.blocker},
-                       {"namespace", entry.namespace_id},
-                       {"key", look.name_of(entry)},
-                       {"waited_ms", edge.waited_ms}});
+      edges.push_back(
+          {name_of(look, look.entries()[edge.lock]), edge.waiter, edge.blocker, edge.waited_ms});
     }
-    deadlocks.push_back(std::move(edges));
   }
   return deadlocks;
 }
@@ -150,128 +142,156 @@ std::size_t room_for_all_queues(const Lcores& lcores) {
   return std::min<std::size_t>(claims + claims / 8 + 64, kLocksShownMax);
 }
 
-LockFilter filter_of(const HoldsView& view, const json& question) {
-  LockFilter filter{.key = question.value("key", ""),
-                    .prefix = question.value("prefix", ""),
+LockFilter filter_of(const HoldsView& view, const admin::HoldersQuestion& question) {
+  LockFilter filter{.key = question.key,
+                    .prefix = question.prefix,
                     .search = search_of(view, question),
+                    .namespace_id = question.namespace_id,
                     .visible = visible_to(question),
-                    .skip = question.value("skip", std::size_t{0})};
-  if (question.contains("namespace")) filter.namespace_id = question["namespace"];
-  if (question.contains("skips"))
-    filter.page = question["skips"].value(std::to_string(view.node_id()), std::uint64_t{0});
-  filter.with_queues = question.value("queues", false);
+                    .skip = question.skip,
+                    .with_queues = question.queues};
+  if (question.skips) {
+    const auto own = question.skips->find(std::to_string(view.node_id()));
+    filter.page = own == question.skips->end() ? 0 : own->second;
+  }
   return filter;
 }
 
-bool is_visible(const AccessRules& visible, const json& entry) {
-  return visible.allow(entry.value("namespace", std::uint16_t{0}), Access::kWatch);
-}
-
 // Peers of release 0.2.0 answer for all namespaces.
-void hide_other_teams(const AccessRules& visible, json& joined) {
-  const auto is_seen = std::bind_front(is_visible, std::cref(visible));
-  std::erase_if(joined["locks"].get_ref<json::array_t&>(), std::not_fn(is_seen));
-  if (!joined.contains("deadlocks")) return;
-  std::erase_if(joined["deadlocks"].get_ref<json::array_t&>(),
-                [&](const json& cycle) { return !std::ranges::all_of(cycle, is_seen); });
+void hide_other_teams(const AccessRules& visible, admin::Holders& joined) {
+  const auto is_hidden = [&](const admin::NamedLock& lock) {
+    return !visible.allow(lock.namespace_id, Access::kWatch);
+  };
+  std::erase_if(joined.locks, is_hidden);
+  if (!joined.deadlocks) return;
+  std::erase_if(*joined.deadlocks, [&](const admin::Deadlock& cycle) {
+    return std::ranges::any_of(cycle, is_hidden);
+  });
 }
 
-// For each slot, the answer that has all its holders; null if there is none.
-using SlotSources = std::array<const NodeAnswer*, kSlotCount>;
+// For each slot, the node that has all its holders; null if there is none.
+using SlotSources = std::array<const HoldersPart*, kSlotCount>;
 
-SlotSources sources_of(const NodeAnswers& answers) {
+SlotSources sources_of(const std::vector<HoldersPart*>& parts) {
   SlotSources sources{};
-  for (const NodeAnswer& each : answers) {
-    const std::string known = each.answer.value("known_slots", "");
+  for (const HoldersPart* part : parts) {
+    const std::string& known = part->known_slots;
     for (std::size_t slot = 0; slot < kSlotCount && known.size() == kSlotCount; ++slot) {
-      if (known[kSlotCount - 1 - slot] == '1') sources[slot] = &each;
+      if (known[kSlotCount - 1 - slot] == '1') sources[slot] = part;
     }
   }
   return sources;
 }
 
-std::string why_unknown(const NodeAnswers& answers, cluster::NodeId owner) {
+std::string why_unknown(const HoldersParts& answers, cluster::NodeId owner) {
   if (owner == 0) return "this node knows of no owner";
   const std::string who = "node " + std::to_string(owner);
-  const auto found = std::ranges::find(answers, owner, &NodeAnswer::node);
+  const auto found = std::ranges::find(answers, owner, &NodeAnswer<HoldersPart>::node);
   if (found == answers.end()) return who + " serves such locks, and was not asked";
   if (!found->ok()) return found->failure();
-  if (!found->answer.value("serving", true)) return who + " serves no locks now";
+  if (!found->answer->serving) return who + " serves no locks now";
   return "holders from before a move or a failover may not have reclaimed at " + who + " yet";
 }
 
-void note_unknown_slots(const HoldsView& view, const json& question, const NodeAnswers& answers,
-                        const SlotSources& sources, json& joined) {
+void note_unknown_slots(const HoldsView& view, const admin::LockSearch& question,
+                        const HoldersParts& answers, const SlotSources& sources,
+                        admin::Listing& joined) {
   const ClusterReport report = view.cluster.report();
-  const bool is_named = !question.value("key", "").empty();
-  const std::uint16_t named = is_named ? slot_named_by(question) : 0;
+  const bool is_named = !question.key.empty();
+  const std::uint16_t named =
+      is_named ? slot_of_name(question.namespace_id.value_or(0), question.key) : 0;
   std::set<cluster::NodeId> owners;
   for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
     if (sources[slot] == nullptr && (!is_named || slot == named))
       owners.insert(report.map.slots[slot].owner.node);
   }
   for (const cluster::NodeId owner : owners) {
-    note_incomplete(joined, view.is_alone()
-                                ? "holders from before this node's start may not have reclaimed yet"
-                                : why_unknown(answers, owner));
+    joined.note_incomplete(view.is_alone()
+                               ? "holders from before this node's start may not have reclaimed yet"
+                               : why_unknown(answers, owner));
   }
 }
 
-void note_undecided(const NodeAnswers& answers, json& joined) {
+void note_undecided(const std::vector<HoldersPart*>& parts, admin::Listing& joined) {
   std::size_t count = 0;
-  for (const NodeAnswer& each : answers) count += each.answer.value("undecided", std::size_t{0});
+  for (const HoldersPart* part : parts) count += part->undecided;
   if (count == 0) return;
-  note_incomplete(joined, std::to_string(count) +
-                              " more locks may have the prefix, but only the first 28 to 31 bytes "
-                              "of their names are known; give a shorter prefix, or --client");
+  joined.note_incomplete(std::to_string(count) +
+                         " more locks may have the prefix, but only the first 28 to 31 bytes of "
+                         "their names are known; give a shorter prefix, or --client");
 }
 
 // The next page goes on after such a lock.
-void note_cut_locks(json& page) {
-  for (const json& lock : page["locks"]) {
-    if (lock["holders"].size() < lock.value("holder_count", std::size_t{0})) {
-      note_incomplete(page, printable(lock.value("key", "")) +
-                                " has more holders than a page can list; ask for it by name");
+void note_cut_locks(admin::Holders& page) {
+  for (const admin::Lock& lock : page.locks) {
+    if (lock.holders.size() < lock.holder_count) {
+      page.note_incomplete(printable(lock.key) +
+                           " has more holders than a page can list; ask for it by name");
     }
   }
 }
 
 // Takes from the nodes in turn, so that a limit leaves out none of them. A former owner may still
 // list a lock.
-json::array_t joined_locks(NodeAnswers& answers, const SlotSources& sources) {
-  json::array_t locks;
+std::vector<admin::Lock*> joined_locks(const std::vector<HoldersPart*>& parts,
+                                       const SlotSources& sources) {
+  std::vector<admin::Lock*> locks;
   std::size_t longest = 0;
-  for (NodeAnswer& each : answers) longest = std::max(longest, each.answer["locks"].size());
+  for (const HoldersPart* part : parts) longest = std::max(longest, part->locks.size());
   for (std::size_t i = 0; i < longest; ++i) {
-    for (NodeAnswer& each : answers) {
-      json& listed = each.answer["locks"];
-      if (i >= listed.size()) continue;
-      const NodeAnswer* source = sources[slot_named_by(listed[i])];
-      if (source == nullptr || source == &each) locks.push_back(std::move(listed[i]));
+    for (HoldersPart* part : parts) {
+      if (i >= part->locks.size()) continue;
+      admin::Lock& lock = part->locks[i];
+      const HoldersPart* source = sources[slot_of_name(lock.namespace_id, lock.key)];
+      if (source == nullptr || source == part) locks.push_back(&lock);
     }
   }
   return locks;
 }
 
 // A node that has not answered stays where it was.
-json next_skips(json skips, const NodeAnswers& answers) {
-  for (const NodeAnswer& each : answers) {
-    if (each.answer.contains("next_skip"))
-      skips[std::to_string(each.node)] = each.answer["next_skip"];
+admin::PagePlaces next_skips(admin::PagePlaces skips, const HoldersParts& answers) {
+  for (const NodeAnswer<HoldersPart>& each : answers) {
+    if (each.ok()) skips[std::to_string(each.node)] = each.answer->next_skip;
   }
   return skips;
 }
 
+std::vector<admin::Deadlock> joined_deadlocks(const PeerView& view, const HoldersParts& answers) {
+  std::vector<admin::Deadlock> deadlocks;
+  std::set<cluster::NodeId> heard;
+  for (const NodeAnswer<HoldersPart>& each : answers) {
+    if (!each.ok()) continue;
+    heard.insert(each.node);
+    deadlocks.append_range(each.answer->deadlocks);
+  }
+  add_deadlocks_of_cluster(view, heard, deadlocks);
+  return deadlocks;
+}
+
 }  // namespace
 
-AccessRules visible_to(const json& question) {
-  if (!question.contains("namespaces")) return {};
+AccessRules visible_to(const admin::Question& question) {
+  if (!question.namespaces) return {};
   std::vector<AccessRules::Range> ranges;
-  for (const json& range : question["namespaces"]) {
-    if (ranges.size() < AccessRules::kRangesMax)
-      ranges.push_back({range.at(0), range.at(1), Access::kWatch});
+  for (const std::vector<std::uint16_t>& range : *question.namespaces) {
+    if (ranges.size() < AccessRules::kRangesMax && range.size() == 2)
+      ranges.push_back({range[0], range[1], Access::kWatch});
   }
   return AccessRules(std::move(ranges));
+}
+
+admin::Claimant claimant_of(const ClientNames& names, const HoldOwner& owner) {
+  const ClientDescription who = ClientDescription::of(owner.description);
+  return {.client_id = owner.client_id,
+          .name = names.of(owner.client_id),
+          .session_id = owner.session_id,
+          .address = owner.address.udp_port == 0 ? "" : address_text(owner.address),
+          .host = who.host,
+          .process = who.process,
+          .program = who.program,
+          .text = who.text,
+          .who = who.empty() ? "" : who.for_people()};
 }
 
 HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
@@ -293,12 +313,11 @@ HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
   return hold;
 }
 
-json holders_part(const HoldsView& view, const json& question) {
+HoldersPart holders_part(const HoldsView& view, const admin::HoldersQuestion& question) {
   const LockFilter filter = filter_of(view, question);
-  const bool wants_hottest = question.value("hottest", false);
-  const bool waiting = wants_hottest || question.value("waiting", false);
+  const bool waiting = question.hottest || question.waiting;
   const std::size_t limit = locks_wanted(question);
-  LockLook look(wants_hottest ? room_for_all_queues(view.lcores) : limit, waiting, filter);
+  LockLook look(question.hottest ? room_for_all_queues(view.lcores) : limit, waiting, filter);
   // A slot may come or go during the scan.
   SlotBits known = KnownSlots(view.lcores, filter).slots();
   for (const auto& lcore : view.lcores) lcore->shard->ask_in_slices(look);
@@ -307,56 +326,59 @@ json holders_part(const HoldsView& view, const json& question) {
   const std::vector<ContendedLock> contended = view.predictor.report().contended;
   std::vector<const LockLook::Entry*> entries;
   for (const LockLook::Entry& entry : look.entries()) entries.push_back(&entry);
-  if (wants_hottest) std::ranges::stable_sort(entries, std::greater(), &LockLook::Entry::waiters);
+  if (question.hottest)
+    std::ranges::stable_sort(entries, std::greater(), &LockLook::Entry::waiters);
   entries.resize(std::min(entries.size(), limit));
-  const std::size_t claims_max = wants_hottest ? kClaimsOfHottest : SIZE_MAX;
-  json locks = json::array();
+  const std::size_t claims_max = question.hottest ? kClaimsOfHottest : SIZE_MAX;
+  HoldersPart part{.deadlocks = deadlocks_of(look),
+                   .truncated = look.truncated() || look.entries().size() > limit,
+                   .next_skip = look.next_page(),
+                   .known_slots = known.to_string(),
+                   .serving = view.cluster.report().serving,
+                   .undecided = look.undecided()};
+  part.locks.reserve(entries.size());
   for (const LockLook::Entry* entry : entries) {
-    locks.push_back(entry_answer(view, look, *entry, claims_max));
-    if (entry->waiters != 0) add_forecast(contended, locks.back());
-    if (waiting || filter.with_queues)
-      locks.back()["queue"] = queue_answer(view, look, *entry, claims_max);
+    admin::Lock& lock = part.locks.emplace_back(lock_of(view, look, *entry, claims_max));
+    if (entry->waiters != 0) add_forecast(contended, lock);
+    if (waiting || filter.with_queues) lock.queue = queue_of(view, look, *entry, claims_max);
+    part.truncated = part.truncated || lock.holders.size() < lock.holder_count ||
+                     (lock.queue && lock.queue->size() < entry->waiter_count);
   }
-  return {{"next_skip", look.next_page()},
-          {"locks", std::move(locks)},
-          {"truncated", look.truncated() || look.entries().size() > limit},
-          {"deadlocks", deadlocks_answer(look)},
-          {"known_slots", known.to_string()},
-          {"serving", view.cluster.report().serving},
-          {"undecided", look.undecided()}};
+  return part;
 }
 
-json holders_answer(const HoldsView& view, const json& question) {
+Result<admin::Holders> holders_answer(const HoldsView& view,
+                                      const admin::HoldersQuestion& question) {
   const bool is_wide = is_for_cluster(view, question);
-  const std::size_t skip = is_wide ? question.value("skip", std::size_t{0}) : 0;
+  const std::size_t skip = is_wide ? question.skip : 0;
   const std::size_t limit = locks_wanted(question);
   if (skip > kLocksShownMax - limit)
-    return {{"error", "in a cluster, skip and limit add up to 100000 at most"}};
-  json asked = question;
-  if (is_wide) asked.update({{"skip", 0}, {"limit", skip + limit}});
-  NodeAnswers answers = gather(view, asked, holders_part(view, asked));
-  const SlotSources sources = sources_of(answers);
-  json::array_t locks = joined_locks(answers, sources);
-  if (question.value("hottest", false))
-    std::ranges::stable_sort(locks, std::greater(),
-                             [](const json& lock) { return lock.value("waiters", 0); });
-  const bool is_page = question.contains("skips");  // then the limit is for each node
-  const std::size_t end = is_page ? locks.size() : std::min(locks.size(), skip + limit);
-  json joined{{"locks", json::array()}, {"truncated", locks.size() > end}};
-  for (std::size_t i = skip; i < end; ++i) joined["locks"].push_back(std::move(locks[i]));
-  if (is_page) joined["skips"] = next_skips(question["skips"], answers);
-  json deadlocks = json::array();
-  std::set<cluster::NodeId> heard;
-  for (NodeAnswer& each : answers) {
-    if (each.ok()) heard.insert(each.node);
-    if (each.answer.value("truncated", false)) joined["truncated"] = true;
-    for (const json& cycle : each.answer["deadlocks"]) deadlocks.push_back(cycle);
+    return Error{"in a cluster, skip and limit add up to 100000 at most", ErrorCode::kTooMany};
+  admin::HoldersQuestion asked = question;
+  if (is_wide) {
+    asked.skip = 0;
+    asked.limit = static_cast<std::int64_t>(skip + limit);
   }
+  HoldersParts answers = gather<HoldersPart>(view, asked, holders_part(view, asked));
+  std::vector<HoldersPart*> parts;
+  for (NodeAnswer<HoldersPart>& each : answers) {
+    if (each.ok()) parts.push_back(&each.answer.value());
+  }
+  const SlotSources sources = sources_of(parts);
+  std::vector<admin::Lock*> locks = joined_locks(parts, sources);
+  if (question.hottest) std::ranges::stable_sort(locks, std::greater(), &admin::Lock::waiters);
+  const std::size_t end = question.skips ? locks.size() : std::min(locks.size(), skip + limit);
+  admin::Holders joined;
+  joined.truncated = locks.size() > end || std::ranges::any_of(parts, &HoldersPart::truncated);
+  joined.locks.reserve(end);
+  for (std::size_t i = skip; i < end; ++i) joined.locks.push_back(std::move(*locks[i]));
   note_unknown_slots(view, question, answers, sources, joined);
-  note_undecided(answers, joined);
-  if (is_page) note_cut_locks(joined);
-  if (question.value("waiting", false))
-    add_deadlocks_of_cluster(view, heard, joined["deadlocks"] = deadlocks);
+  note_undecided(parts, joined);
+  if (question.skips) {
+    joined.skips = next_skips(*question.skips, answers);
+    note_cut_locks(joined);
+  }
+  if (question.waiting) joined.deadlocks = joined_deadlocks(view, answers);
   hide_other_teams(visible_to(question), joined);
   return joined;
 }

@@ -8,7 +8,8 @@ node_admin_sources = files(
   'cluster_problems.cpp',
   'etcd_answers.cpp',
   'health.cpp',
-  'holder_answers.cpp',
   'lock_times.cpp',
+  'prediction_answers.cpp',
   'remote_operators.cpp',
+  'status_answer.cpp',
   'whole_cluster.cpp')

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "hw/tls/tls_link.hpp"
+#include "src/answers/codec.hpp"
 #include "src/node/admin/admin.hpp"
-#include "src/node/admin/answer_line.hpp"
 
 namespace driftlock {
 namespace {
@@ -38,14 +38,6 @@ std::string asker_of(const NodeView& view, const std::string& identity, const st
   return "key " + view.names.of(id) + " (id " + std::to_string(id) + ") from " + host;
 }
 
-std::string names_for_team(const Tenants& tenants, const AccessRules& access) {
-  nlohmann::json spaces = nlohmann::json::array();
-  for (const auto& [id, rule] : tenants.rules) {
-    if (access.allow(id, Access::kWatch)) spaces.push_back({{"namespace", id}, {"rules", rule}});
-  }
-  return answer_line(tenants, {{"namespaces", spaces}});
-}
-
 // Leaves out what is deeply nested, since copying and writing JSON are recursive.
 nlohmann::json flat_question(const std::string& line) {
   const auto is_flat = [](int depth, nlohmann::json::parse_event_t, const nlohmann::json&) {
@@ -72,11 +64,13 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
   const std::string asker = asker_of(view_, identity, host);
   if (!key) return refuse(asker, line, "this key is no longer accepted");
   const std::string name = "the key " + view_.names.of(key->client.id);
+  const Result<const admin::QuestionRow*> row = find_question_row(line);
+  const bool is_order = !row.ok() || row.value()->is_order();
   const bool is_team = key->client.operate == OperatorRight::kNone;
   if (!view_.spread.has_caught_up()) {
     if (const std::string why = view_.spread.trouble(); !why.empty())
       return refuse(asker, line, why);
-    if (is_order(line) || is_team) {
+    if (is_order || is_team) {
       return refuse(
           asker, line,
           "this node has not reached etcd since its start, so it does not know which keys "
@@ -84,12 +78,15 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
     }
   }
   if (is_team) {
+    if (!row.ok() || row.value()->effect != admin::Effect::kAsksForTeam)
+      return refuse(asker, line,
+                    name + " may not operate the service: it lacks the right `operate`");
     Result<std::string> answer = answer_team(line, key->client);
     if (!answer.ok()) return refuse(asker, line, name + answer.error().message);
     note_question(asker);
     return std::move(answer).value();
   }
-  if (!is_order(line)) {
+  if (!is_order) {
     note_question(asker);
   } else if (key->client.operate != OperatorRight::kAct) {
     return refuse(asker, line, name + " may look, but not act");
@@ -102,10 +99,6 @@ std::string RemoteOperators::answer(const std::string& line, const std::string& 
 // Operators wait for the same thread, so a key gets a fifth of its time, and four seconds at once.
 Result<std::string> RemoteOperators::answer_team(const std::string& line, const ClientKey& key) {
   nlohmann::json question = flat_question(line);
-  if (question["command"] == "namespaces" && !is_order(line))
-    return names_for_team(*view_.settings.tenants(), key.access);
-  if (question["command"] != "history" && question["command"] != "holders")
-    return Error{" may not operate the service: it lacks the right `operate`"};
   const nlohmann::json space = question.value("namespace", nlohmann::json());
   if (space.is_number_unsigned() && !key.access.allow(space, Access::kWatch))
     return Error{" may not watch the namespace " + space.dump()};
@@ -115,7 +108,7 @@ Result<std::string> RemoteOperators::answer_team(const std::string& line, const 
   }
   const auto began = std::chrono::steady_clock::now();
   auto& paid_at = paid_at_[key.id];
-  if (paid_at > began + std::chrono::seconds(20))
+  if (paid_at > began + std::chrono::seconds(20) && question["command"] != "namespaces")
     return Error{" has asked too much: wait some seconds"};
   std::string answer = answer_admin(question.dump(), view_, metrics_url_, "", AdminRole::kWatcher);
   paid_at = std::max(paid_at, began) + 5 * (std::chrono::steady_clock::now() - began);
@@ -132,9 +125,7 @@ std::string RemoteOperators::refuse(const std::string& asker, const std::string&
                                     const std::string& why) const {
   view_.audit.note("operator_refused",
                    {{"by", asker}, {"why", why}, {"order", line.substr(0, 200)}});
-  return nlohmann::json{{"error", why}, {"reason", "denied"}}.dump(
-             -1, ' ', false, nlohmann::json::error_handler_t::replace) +
-         "\n";
+  return admin::write(Error{why, ErrorCode::kDenied}, admin::Encoding::kJson) + "\n";
 }
 
 // Monitors and `top` ask again and again, so each asker is noted once a minute.

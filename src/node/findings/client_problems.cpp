@@ -1,7 +1,5 @@
 #include "src/node/findings/client_problems.hpp"
 
-#include <nlohmann/json.hpp>
-
 namespace driftlock {
 namespace {
 
@@ -46,15 +44,15 @@ Problems judge_clients(const NodeView& view) {
   return problems;
 }
 
-nlohmann::json quota_answers(const NodeView& view) {
-  nlohmann::json answers = nlohmann::json::array();
+std::vector<admin::Quota> quota_answers(const NodeView& view) {
+  std::vector<admin::Quota> answers;
   const std::uint64_t lcores = serving_lcores(view);
   const auto add = [&](const std::string& whose, const auto& quotas) {
     for (const auto& [name, each] :
          {std::pair("locks_max", quotas.locks_max), std::pair("sessions_max", quotas.sessions_max),
           std::pair("acquires_per_second_max", quotas.acquires_per_second_max)}) {
       if (each == 0 || lcores < 2) continue;
-      answers.push_back({{"of", whose}, {"quota", name}, {"each", each}, {"total", each * lcores}});
+      answers.push_back({whose, name, each, each * lcores});
     }
   };
   const std::shared_ptr<const Tenants> tenants = view.settings.tenants();

@@ -2,8 +2,6 @@
 // metric driftlock_problem leave them out.
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
-
 #include "src/node/admin/health.hpp"
 
 namespace driftlock {
@@ -11,6 +9,6 @@ namespace driftlock {
 // Holders that seem to hang, and clients that are refused. Only Problem::details has names.
 [[nodiscard]] Problems judge_clients(const NodeView& view);
 // What each quota amounts to at all lcores of the service together. Empty if there is one lcore.
-[[nodiscard]] nlohmann::json quota_answers(const NodeView& view);
+[[nodiscard]] std::vector<admin::Quota> quota_answers(const NodeView& view);
 
 }  // namespace driftlock

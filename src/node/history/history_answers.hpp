@@ -1,15 +1,26 @@
 // The admin socket's answer about who held a lock when: docs/history.md.
 #pragma once
 
-#include <nlohmann/json.hpp>
 #include "src/node/node_view.hpp"
 
 namespace driftlock {
 
-// {"command": "history"}, as answer_line() would write it.
-[[nodiscard]] std::string history_answer(const HoldsView& view, const Tenants& tenants,
-                                         const nlohmann::json& question);
-// This node's part of it, for the node that was asked.
-[[nodiscard]] nlohmann::json history_part(const HoldsView& view, const nlohmann::json& question);
+// One node's part of the answer.
+struct HistoryPart {
+  std::string excerpts{};  // see encode()
+  std::string waits{};     // likewise, those that have failed
+  bool loading = false;
+
+  void fields(admin::Fields& f) {
+    f("excerpts", excerpts);
+    f("waits", waits, admin::kMayLack);
+    f("loading", loading);
+  }
+};
+
+[[nodiscard]] admin::History history_answer(const HoldsView& view,
+                                            const admin::HistoryQuestion& question);
+[[nodiscard]] HistoryPart history_part(const HoldsView& view,
+                                       const admin::HistoryQuestion& question);
 
 }  // namespace driftlock

@@ -1,5 +1,5 @@
-// JsonText: writes one JSON object field by field. The history has thousands of them in an answer
-// or a batch, and a tree for each would take most of the time.
+// JsonText: writes one JSON object field by field. The history's files get thousands of them in a
+// batch, and a tree for each would take most of the time.
 #pragma once
 
 #include <algorithm>

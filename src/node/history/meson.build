@@ -1,5 +1,5 @@
 node_history_sources = files(
-  '../admin/answer_line.cpp',  # not `wiring`: it handles each row of a long answer
+  '../admin/holder_answers.cpp',  # not `wiring`: it handles each row of a long answer
   'history_answers.cpp',
   'hold_book.cpp',
   'hold_history.cpp',

@@ -1,7 +1,5 @@
 #include "src/node/settings/backup_answer.hpp"
 
-#include <nlohmann/json.hpp>
-
 #include "src/cluster/kept/kept_record.hpp"
 #include "src/node/admin/cluster_answers.hpp"
 #include "src/node/admin/cluster_problems.hpp"
@@ -14,8 +12,6 @@
 
 namespace driftlock {
 namespace {
-
-using nlohmann::json;
 
 constexpr const char* kEtcdLacksKept =
     "the nodes are writing their kept locks back to etcd; try again";
@@ -58,25 +54,26 @@ Status add_etcd(const NodeView& view, std::uint64_t map_version, Backup& backup)
   return done();
 }
 
-Status add_cluster(const NodeView& view, Backup& backup, json& answer) {
+Status add_cluster(const NodeView& view, Backup& backup, admin::Backup& answer) {
   if (const Status fit = check_in_touch(view.for_peers()); !fit.ok()) return fit.error();
   if (std::string trouble = view.spread.trouble(); !trouble.empty())
     return Error{std::move(trouble)};
   compare_with_peers(view.for_settings());
   const ClusterReport report = view.cluster.report();
-  for (const NodeAnswer& each :
-       gather(view.for_peers(), {{"command", "backup"}, {"scope", "cluster"}}, backup_part(view))) {
-    if (each.answer.value("brings_kept", false)) return Error{kEtcdLacksKept};
-    const auto sealed = SharedSettings::unseal(each.answer.value("sealed", ""),
+  BackupPartQuestion question;
+  question.scope = admin::kWholeCluster;
+  for (const auto& each : gather<BackupPart>(view.for_peers(), question, backup_part(view))) {
+    if (each.ok() && each.answer->brings_kept) return Error{kEtcdLacksKept};
+    const auto sealed = SharedSettings::unseal(each.ok() ? each.answer->sealed : "",
                                                keys_between_nodes(view.cluster_keyring.in_use()));
     if (sealed.ok() && !sealed->entries().empty()) {
       backup.configurations[each.node] = sealed->entries().begin()->second.value;
     } else {
-      answer["without_configuration"].push_back(each.node);
+      answer.without_configuration.push_back(each.node);
     }
   }
   for (const cluster::NodeId node : stopped_voters(report))
-    answer["without_configuration"].push_back(node);
+    answer.without_configuration.push_back(node);
   const Result<std::string> authority = OwnEtcd(view.options.cluster).read_authority();
   if (!authority.ok()) return authority.error();
   backup.etcd_authority = authority.value();
@@ -97,27 +94,27 @@ Status add_keys(const NodeView& view, Backup& backup) {
 }  // namespace
 
 // The configuration travels like the settings, since a URL of etcd's may hold a password.
-json backup_part(const NodeView& view) {
+BackupPart backup_part(const NodeView& view) {
   SharedSettings own;
   own.change({{"configuration", configuration_of(view.options)}}, 0);
-  return {{"sealed", own.seal(view.cluster_keyring.in_use().front().between_nodes)},
-          {"brings_kept", view.cluster.report().brings_kept}};
+  return {own.seal(view.cluster_keyring.in_use().front().between_nodes),
+          view.cluster.report().brings_kept};
 }
 
-json backup_answer(const NodeView& view) {
+Result<admin::Backup> backup_answer(const NodeView& view) {
   Backup backup;
   backup.made_unix_ns = unix_now_ns();
-  json answer;
+  admin::Backup answer;
   Status added =
       view.is_alone() ? add_single_node(view, backup) : add_cluster(view, backup, answer);
   backup.tokens_end = std::max<std::uint64_t>(view.tokens_end(), 1);
   backup.epoch = std::max(backup.epoch, epoch_around(backup.tokens_end - 1));
   if (added.ok()) added = add_keys(view, backup);
-  if (!added.ok()) return {{"error", "no backup was made: " + added.error().message}};
-  for (const auto& [node, file] : backup.configurations) answer["nodes"].push_back(node);
-  answer["keys"] = view.settings.tenants()->keys.size();
-  answer["kept"] = backup.kept.size();
-  answer["backup"] = to_base64(backup.encode());
+  if (!added.ok()) return Error{"no backup was made: " + added.error().message};
+  for (const auto& [node, file] : backup.configurations) answer.nodes.push_back(node);
+  answer.keys = view.settings.tenants()->keys.size();
+  answer.kept = backup.kept.size();
+  answer.backup = to_base64(backup.encode());
   return answer;
 }
 

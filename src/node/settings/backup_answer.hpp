@@ -2,15 +2,27 @@
 // be missing, the answer is an error.
 #pragma once
 
-#include <nlohmann/json_fwd.hpp>
-
+#include "src/answers/tenants.hpp"
 #include "src/node/node_view.hpp"
 
 namespace driftlock {
 
-// {"command": "backup"}: the file in base64. It contains secrets.
-[[nodiscard]] nlohmann::json backup_answer(const NodeView& view);
-// This node's configuration, and whether it has kept locks that etcd lacks.
-[[nodiscard]] nlohmann::json backup_part(const NodeView& view);
+struct BackupPart {
+  std::string sealed{};      // the node's configuration
+  bool brings_kept = false;  // it has kept locks that etcd lacks
+
+  void fields(admin::Fields& f) {
+    f("sealed", sealed);
+    f("brings_kept", brings_kept);
+  }
+};
+
+struct BackupPartQuestion : admin::Question {
+  static constexpr admin::QuestionRow kRow{"backup", ""};
+  using Answer = BackupPart;
+};
+
+[[nodiscard]] Result<admin::Backup> backup_answer(const NodeView& view);
+[[nodiscard]] BackupPart backup_part(const NodeView& view);
 
 }  // namespace driftlock

@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 
-#include <nlohmann/json.hpp>
 #include <ranges>
 
 #include "src/node/admin/cluster_problems.hpp"
@@ -15,7 +14,6 @@ namespace driftlock {
 namespace {
 
 using namespace std::chrono_literals;
-using nlohmann::json;
 
 Result<SharedSettings> unseal_settings(const SettingsView& view, std::string_view bytes) {
   return SharedSettings::unseal(bytes, keys_between_nodes(view.cluster_keyring.in_use()));
@@ -90,11 +88,10 @@ class EtcdCopy {
 };
 
 void fetch_settings(const SettingsView& view, cluster::NodeId node) {
-  for (const NodeAnswer& each : ask_peers(view, {{"command", "settings"}}, node)) {
-    const json sealed = each.answer.value("sealed", json());
-    if (!sealed.is_string()) continue;
+  for (const auto& each : ask_peers<SettingsPart>(view, SettingsQuestion(), node)) {
+    if (!each.ok() || !each.answer->sealed) continue;
     // If this fails, the Agreement reports the difference.
-    if (const auto theirs = unseal_settings(view, sealed.get<std::string>()); theirs.ok())
+    if (const auto theirs = unseal_settings(view, *each.answer->sealed); theirs.ok())
       static_cast<void>(view.settings.merge(theirs.value()));
   }
 }
@@ -136,11 +133,9 @@ bool await_join(const SettingsView& view) {
 
 bool compare_with_peers(const SettingsView& view) {
   std::map<cluster::NodeId, Agreement::Digests> others;
-  const NodeAnswers answers = ask_peers(view, {{"command", "digests"}});
-  for (const NodeAnswer& each : answers) {
-    for (const auto& [option, digest] : each.answer.items()) {
-      if (each.ok() && digest.is_string()) others[each.node][option] = digest.get<std::string>();
-    }
+  const auto answers = ask_peers<Agreement::Digests>(view, DigestsQuestion());
+  for (const auto& each : answers) {
+    if (each.ok()) others[each.node] = each.answer.value();
   }
   for (const auto& [node, digests] : others) {
     const auto theirs = digests.find(Agreement::kShared);
@@ -212,42 +207,40 @@ std::uint64_t SettingsSpread::version_in_etcd(const std::string& name) const {
   return in_etcd_ ? in_etcd_->version_of(name) : 0;
 }
 
-json SettingsSpread::confirm(const SettingsView& view, const std::string& name) {
+admin::Spread SettingsSpread::confirm(const SettingsView& view, const std::string& name) {
   const std::uint64_t version = view.settings.shared()->version_of(name);
   const auto give_up_at = std::chrono::steady_clock::now() + 2s;
-  const auto is_late = [](const NodeAnswer& each) {
-    return each.answer.value("has", json()) == false;
+  const auto is_late = [](const NodeAnswer<SettingsPart>& each) {
+    return each.ok() && each.answer->has == false;
   };
-  NodeAnswers answers;
+  NodeAnswers<SettingsPart> answers;
   do {
     wake();
     std::this_thread::sleep_for(25ms);
-    answers = ask_peers(view, {{"command", "settings"}, {"name", name}, {"version", version}});
+    answers = ask_peers<SettingsPart>(view, SettingsQuestion{{}, name, version});
   } while ((std::ranges::any_of(answers, is_late) || version_in_etcd(name) < version) &&
            std::chrono::steady_clock::now() < give_up_at);
   std::set<cluster::NodeId> reached{view.node_id()};
-  json missing = json::array();
-  for (const NodeAnswer& each : answers) {
+  std::vector<admin::LateNode> missing;
+  for (const NodeAnswer<SettingsPart>& each : answers) {
     if (each.ok() && !is_late(each)) {
       reached.insert(each.node);
     } else {
-      missing.push_back({{"node", each.node}, {"why", each.answer.value("error", "it is slow")}});
+      missing.push_back({each.node, each.ok() ? "it is slow" : each.answer.error().message});
     }
   }
   for (const cluster::NodeId node : stopped_voters(view.cluster.report()))
-    missing.push_back({{"node", node}, {"why", "it is stopped"}});
-  return {{"in_effect_at", reached},
-          {"not_yet_at", std::move(missing)},
-          {"in_etcd", version_in_etcd(name) >= version}};
+    missing.push_back({node, "it is stopped"});
+  return {{}, {reached.begin(), reached.end()}, missing, version_in_etcd(name) >= version};
 }
 
-json SettingsSpread::answer_peer(const SettingsView& view, const json& question) {
+SettingsPart SettingsSpread::answer_peer(const SettingsView& view,
+                                         const SettingsQuestion& question) {
   const std::shared_ptr<const SharedSettings> own = view.settings.shared();
-  if (!question.contains("name")) return {{"sealed", seal_settings(view, *own)}};
-  const bool has =
-      own->version_of(question.value("name", "")) >= question.value("version", std::uint64_t{0});
+  if (!question.name) return {.sealed = seal_settings(view, *own)};
+  const bool has = own->version_of(*question.name) >= question.version;
   if (!has) wake();
-  return {{"has", has}};
+  return {.has = has};
 }
 
 }  // namespace driftlock

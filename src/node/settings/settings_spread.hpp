@@ -8,15 +8,46 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <thread>
 
+#include "src/answers/tenants.hpp"
 #include "src/node/settings/shared_settings.hpp"
 
 namespace driftlock {
 
 struct SettingsView;
+
+// See Agreement.
+struct DigestsQuestion : admin::Question {
+  static constexpr admin::QuestionRow kRow{"digests", ""};
+  using Answer = std::map<std::string, std::string>;
+};
+
+struct SettingsPart {
+  std::optional<std::string> sealed{};
+  std::optional<bool> has{};
+
+  void fields(admin::Fields& f) {
+    f("sealed", sealed);
+    f("has", has);
+  }
+};
+
+// Asks whether a node has this version of a setting, or without a name for all its settings.
+struct SettingsQuestion : admin::Question {
+  static constexpr admin::QuestionRow kRow{"settings", ""};
+  using Answer = SettingsPart;
+
+  std::optional<std::string> name{};
+  std::uint64_t version = 0;
+
+  void fields(admin::Fields& f) {
+    Question::fields(f);
+    f("name", name);
+    f("version", version);
+  }
+};
 
 class SettingsSpread {
  public:
@@ -26,11 +57,9 @@ class SettingsSpread {
   void stop() { thread_ = {}; }
 
   // Waits up to two seconds until the other nodes and etcd have this node's version of a setting.
-  // Returns the answer's fields that say where it is in effect.
-  [[nodiscard]] nlohmann::json confirm(const SettingsView& view, const std::string& name);
-  // Answers another node's question "settings", which confirm() or the thread has asked.
-  [[nodiscard]] nlohmann::json answer_peer(const SettingsView& view,
-                                           const nlohmann::json& question);
+  [[nodiscard]] admin::Spread confirm(const SettingsView& view, const std::string& name);
+  [[nodiscard]] SettingsPart answer_peer(const SettingsView& view,
+                                         const SettingsQuestion& question);
 
   // Whether the node has had all of etcd's copy since its start.
   [[nodiscard]] bool has_caught_up() const;

@@ -2,8 +2,6 @@
 
 #include <sodium.h>
 
-#include <nlohmann/json.hpp>
-
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/socket_address.hpp"
@@ -14,29 +12,29 @@
 namespace driftlock {
 namespace {
 
-using nlohmann::json;
 using Changes = SharedSettings::Changes;
 
 // Makes the changes, and says where they are in effect.
-json change_settings(const SettingsView& view, const NodeSettings::Decide& decide) {
+Result<admin::Spread> change_settings(const SettingsView& view,
+                                      const NodeSettings::Decide& decide) {
   const Result<Changes> changes =
       view.settings.change(decide, static_cast<std::uint64_t>(unix_now_ns() / kMicrosecond));
-  if (!changes.ok()) return {{"error", changes.error().message}};
-  json answer =
-      view.is_alone() ? json::object() : view.spread.confirm(view, changes->begin()->first);
+  if (!changes.ok()) return changes.error();
+  admin::Spread answer =
+      view.is_alone() ? admin::Spread() : view.spread.confirm(view, changes->begin()->first);
   if (const std::string trouble = view.settings.disk_trouble(); !trouble.empty())
-    answer["warning"] = "this node's disk lacks the change, so a restart may undo it: " + trouble;
+    answer.warning = "this node's disk lacks the change, so a restart may undo it: " + trouble;
   return answer;
 }
 
-json key_answer(const Tenants::Key& key) {
-  return {{"id", key.client.id},
-          {"name", key.client.name},
-          {"source", key.is_from_file ? "file" : "command"},
-          {"added_by", key.added_by},
-          {"revoked", key.is_revoked},
-          {"encrypt", key.client.encrypt},
-          {"rights", key.is_revoked ? KeyRights() : rights_of(key.client)}};
+admin::Key key_answer(const Tenants::Key& key) {
+  return {.id = key.client.id,
+          .name = key.client.name,
+          .source = key.is_from_file ? "file" : "command",
+          .added_by = key.added_by,
+          .revoked = key.is_revoked,
+          .encrypt = key.client.encrypt,
+          .rights = key.is_revoked ? KeyRights() : rights_of(key.client)};
 }
 
 // By its name or id. A revoked key is found only if no other has that name.
@@ -92,34 +90,6 @@ Status check_new_name(const Tenants& tenants, const std::string& name) {
   return done();
 }
 
-// The id is random, so that it collides neither with one that another node gives at the same time
-// nor with one that is added to a key file later.
-json add_key(const SettingsView& view, const json& order, const std::string& asker) {
-  ClientKey client{.id = 0, .name = order.value("name", ""), .key = random_seed()};
-  json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
-    if (const Status fresh = check_new_name(tenants, client.name); !fresh.ok())
-      return fresh.error();
-    while (client.id == 0 || tenants.keys.contains(client.id))
-      client.id = 100'000'000 + randombytes_uniform(900'000'000);
-    KeyRights rights = order.value("rights", KeyRights());
-    if (rights.contains("operate")) rights.try_emplace("write", "");  // no locks unless stated
-    if (!rights.contains("read") && !rights.contains("watch")) rights.try_emplace("write", "0");
-    Result<Changes> changes = change_rights(tenants, client, rights);
-    if (!changes.ok()) return changes;
-    changes->insert(
-        {{key_setting(client.id, "name"), client.name},
-         {key_setting(client.id, "added_by"), printable(asker)},
-         {key_setting(client.id, "secret"), format_key(client.key)},
-         {key_setting(client.id, "encrypt"), order.value("encrypt", true) ? "yes" : ""}});
-    return changes;
-  });
-  if (answer.contains("error")) return answer;
-  json added = key_answer(view.settings.tenants()->keys.at(client.id));
-  added.update(answer);
-  added.update({{"key", format_key(client.key)}, {"service", view.options.auth.service}});
-  return added;
-}
-
 bool is_last_operator(const Tenants& tenants, std::uint64_t id) {
   const auto acts = [](const auto& each) {
     return !each.second.is_revoked && each.second.client.operate == OperatorRight::kAct;
@@ -127,21 +97,22 @@ bool is_last_operator(const Tenants& tenants, std::uint64_t id) {
   return acts(*tenants.keys.find(id)) && std::ranges::count_if(tenants.keys, acts) == 1;
 }
 
-json change_key(const SettingsView& view, const json& order, bool revokes, bool is_remote) {
+Result<admin::KeyChanged> change_key(const SettingsView& view, const admin::KeyOrder& order,
+                                     bool revokes, bool is_remote) {
   std::uint64_t id = 0;
-  bool locks_out = false;
-  json answer = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
-    const Result<std::uint64_t> found = find_key(tenants, order.value("name", ""));
+  const auto spread = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
+    const Result<std::uint64_t> found = find_key(tenants, order.name);
     if (!found.ok()) return found.error();
     id = found.value();
     const Tenants::Key& key = tenants.keys.at(id);
-    KeyRights rights = order.value("rights", KeyRights());
-    locks_out = is_remote && is_last_operator(tenants, id) &&
-                (revokes || (rights.contains("operate") && rights["operate"] != "act"));
+    KeyRights rights = order.rights;
+    const bool locks_out = is_remote && is_last_operator(tenants, id) &&
+                           (revokes || (rights.contains("operate") && rights["operate"] != "act"));
     if (locks_out) {
       return Error{
           "nothing was changed: no other key may give orders. First run `driftlock key add NAME "
-          "--operate act`"};
+          "--operate act`",
+          ErrorCode::kLastOperator};
     }
     if (revokes) {
       return Changes{{key_setting(id, "revoked"), "yes"},
@@ -157,18 +128,16 @@ json change_key(const SettingsView& view, const json& order, bool revokes, bool 
       changes->merge(claim_settings(*view.settings.shared(), key.client));
     return changes;
   });
-  if (locks_out) answer["reason"] = "last_operator";
+  if (!spread.ok()) return spread.error();
   const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
-  if (answer.contains("error") || !tenants->keys.contains(id)) return answer;
-  json changed = key_answer(tenants->keys.at(id));
-  changed.update(answer);
-  return changed;
+  const auto key = tenants->keys.find(id);
+  return admin::KeyChanged{
+      key == tenants->keys.end() ? admin::Key{.id = id} : key_answer(key->second), spread.value()};
 }
 
-json namespace_answer(const Tenants& tenants, std::uint16_t id) {
+admin::Namespace namespace_answer(const Tenants& tenants, std::uint16_t id) {
   const auto rule = tenants.rules.find(id);
-  return {{"namespace", id},
-          {"rules", rule != tenants.rules.end() ? rule->second : NamespaceRule()}};
+  return {{id}, rule != tenants.rules.end() ? rule->second : NamespaceRule()};
 }
 
 Result<Changes> change_rule(const SettingsView& view, const Tenants& tenants, std::uint16_t id,
@@ -196,40 +165,67 @@ Result<Changes> change_rule(const SettingsView& view, const Tenants& tenants, st
 
 }  // namespace
 
-json keys_answer(const SettingsView& view, const json& question, const std::string& asker,
-                 bool is_remote) {
-  const std::string action = question.value("action", "list");
-  if (action == "add" || action == "set") {
-    if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};
-  }
-  if (action == "add") return add_key(view, question, asker);
-  if (action == "set" || action == "revoke")
-    return change_key(view, question, action == "revoke", is_remote);
-  if (action != "list") return {{"error", "keys has list, add, set, revoke"}};
-  json keys = json::array();
-  const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
-  for (const auto& [id, key] : tenants->keys) keys.push_back(key_answer(key));
-  return {{"keys", std::move(keys)}};
+admin::Keys keys_answer(const Tenants& tenants) {
+  admin::Keys answer;
+  for (const auto& [id, key] : tenants.keys) answer.keys.push_back(key_answer(key));
+  return answer;
 }
 
-json namespaces_answer(const SettingsView& view, const json& question) {
-  const std::string action = question.value("action", "list");
-  const std::shared_ptr<const Tenants> tenants = view.settings.tenants();
-  if (action == "list") {
-    json spaces = json::array();
-    for (const auto& [id, rule] : tenants->rules) spaces.push_back(namespace_answer(*tenants, id));
-    return {{"namespaces", std::move(spaces)}};
-  }
-  if (action != "set") return {{"error", "namespaces has list, set"}};
-  if (const Status fit = check_in_touch(view); !fit.ok()) return {{"error", fit.error().message}};
-  const std::string word = question.value("name", "");
-  const std::optional<std::uint16_t> id = tenants->find_namespace(word);
-  if (!id) return {{"error", word + " is neither a number from 0 to 65535 nor a namespace's name"}};
-  json answer = change_settings(view, [&](const Tenants& now) {
-    return change_rule(view, now, *id, question.value("rules", NamespaceRule()));
+// The id is random, so that it collides neither with one that another node gives at the same time
+// nor with one that is added to a key file later.
+Result<admin::KeyChanged> add_key(const SettingsView& view, const admin::KeyOrder& order) {
+  if (const Status fit = check_in_touch(view); !fit.ok()) return fit.error();
+  ClientKey client{.id = 0, .name = order.name, .key = random_seed()};
+  const auto spread = change_settings(view, [&](const Tenants& tenants) -> Result<Changes> {
+    if (const Status fresh = check_new_name(tenants, client.name); !fresh.ok())
+      return fresh.error();
+    while (client.id == 0 || tenants.keys.contains(client.id))
+      client.id = 100'000'000 + randombytes_uniform(900'000'000);
+    KeyRights rights = order.rights;
+    if (rights.contains("operate")) rights.try_emplace("write", "");  // no locks unless stated
+    if (!rights.contains("read") && !rights.contains("watch")) rights.try_emplace("write", "0");
+    Result<Changes> changes = change_rights(tenants, client, rights);
+    if (!changes.ok()) return changes;
+    changes->insert({{key_setting(client.id, "name"), client.name},
+                     {key_setting(client.id, "added_by"), printable(order.by)},
+                     {key_setting(client.id, "secret"), format_key(client.key)},
+                     {key_setting(client.id, "encrypt"), order.encrypt ? "yes" : ""}});
+    return changes;
   });
-  if (!answer.contains("error")) answer.update(namespace_answer(*view.settings.tenants(), *id));
+  if (!spread.ok()) return spread.error();
+  return admin::KeyChanged{key_answer(view.settings.tenants()->keys.at(client.id)), spread.value(),
+                           format_key(client.key), view.options.auth.service};
+}
+
+Result<admin::KeyChanged> set_key(const SettingsView& view, const admin::KeyOrder& order,
+                                  bool is_remote) {
+  if (const Status fit = check_in_touch(view); !fit.ok()) return fit.error();
+  return change_key(view, order, false, is_remote);
+}
+
+Result<admin::KeyChanged> revoke_key(const SettingsView& view, const admin::KeyOrder& order,
+                                     bool is_remote) {
+  return change_key(view, order, true, is_remote);
+}
+
+admin::Namespaces namespaces_answer(const Tenants& tenants, const AccessRules& visible) {
+  admin::Namespaces answer;
+  for (const auto& [id, rule] : tenants.rules) {
+    if (visible.allow(id, Access::kWatch))
+      answer.namespaces.push_back(namespace_answer(tenants, id));
+  }
   return answer;
+}
+
+Result<admin::NamespaceChanged> set_namespace(const SettingsView& view,
+                                              const admin::NamespaceOrder& order) {
+  if (const Status fit = check_in_touch(view); !fit.ok()) return fit.error();
+  const std::optional<std::uint16_t> id = view.settings.tenants()->find_namespace(order.name);
+  if (!id) return Error{order.name + " is neither a number from 0 to 65535 nor a namespace's name"};
+  const auto spread = change_settings(
+      view, [&](const Tenants& now) { return change_rule(view, now, *id, order.rules); });
+  if (!spread.ok()) return spread.error();
+  return admin::NamespaceChanged{namespace_answer(*view.settings.tenants(), *id), spread.value()};
 }
 
 }  // namespace driftlock

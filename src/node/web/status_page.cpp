@@ -1,8 +1,8 @@
 #include "src/node/web/status_page.hpp"
 
-#include <array>
-
-#include <nlohmann/json.hpp>
+#include "src/answers/clients.hpp"
+#include "src/answers/cluster.hpp"
+#include "src/answers/codec.hpp"
 #include "src/node/admin/admin.hpp"
 
 namespace driftlock {
@@ -10,28 +10,34 @@ namespace {
 
 constexpr auto kStateAge = std::chrono::seconds(1);
 
-struct PageSection {
-  const char* name;
-  const char* question;  // to the admin socket's answerer
-  bool names = false;    // locks or clients
-};
-constexpr std::array kSections{
-    PageSection{"clock", R"({"command": "clock"})"},
-    PageSection{"locks", R"({"command": "holders", "scope": "cluster", "limit": 50})", true},
-    PageSection{
-        "waiting",
-        R"({"command": "holders", "scope": "cluster", "waiting": true, "hottest": true, "limit": 20})",
-        true},
-    // What a node has not got is answered with an error, and the page leaves it out.
-    PageSection{"clocks", R"({"command": "clocks"})"},
-    PageSection{"cluster", R"({"command": "cluster"})"},
-    PageSection{"clients", R"({"command": "clients", "scope": "cluster", "limit": 20})", true},
-    PageSection{"times", R"({"command": "times", "scope": "cluster"})"},
-    PageSection{"predict", R"({"command": "predict"})"},
+// An object whose members are answers of the admin socket. If the node has no such part, the member
+// is an error, and the page leaves its section out.
+class PageSections {
+ public:
+  explicit PageSections(const NodeView& view) : view_(view) {}
+
+  template <typename Asked>
+  void ask(const char* name, Asked question, const char* scope = admin::kWholeCluster) {
+    question.scope = scope;
+    const std::string line = admin::write_json(admin::value_of(admin::named(std::move(question))));
+    add(name, answer_admin(line, view_, "/metrics", "status page", AdminRole::kWatcher));
+  }
+  void add(const char* name, const std::string& json) {
+    text_.append(",\"").append(name).append("\":").append(json);
+    if (text_.ends_with('\n')) text_.pop_back();
+  }
+  [[nodiscard]] std::string finish() const { return text_ + "}\n"; }
+
+ private:
+  const NodeView& view_;
+  std::string text_ = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
 };
 
-void append(std::string& out, const char* name, const std::string& json) {
-  out.append(",\"").append(name).append("\":").append(json);
+template <typename Asked>
+Asked limited_to(std::int64_t limit) {
+  Asked question;
+  question.limit = limit;
+  return question;
 }
 
 }  // namespace
@@ -52,57 +58,56 @@ std::string StatusPage::state_json(bool shows_names) {
 }
 
 std::string StatusPage::make_state(bool shows_names) const {
-  std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
-  const auto ask = [&](const char* name, const std::string& question) {
-    std::string answer =
-        answer_admin(question, view_, "/metrics", "status page", AdminRole::kWatcher);
-    answer.pop_back();  // its newline
-    append(out, name, answer);
-  };
-  const nlohmann::json status{{"command", "status"}, {"scope", "cluster"}, {"names", shows_names}};
-  ask("status", status.dump());
-  for (const PageSection& section : kSections) {
-    if (section.names && !shows_names) {
-      append(out, section.name,
-             R"({"error":")" + std::string(kNamesAreHidden) +
-                 R"(","locks":[],"deadlocks":[],"clients":[]})");
-      continue;
-    }
-    ask(section.name, section.question);
+  PageSections state(view_);
+  admin::StatusQuestion status;
+  status.names = shows_names;
+  state.ask("status", status);
+  state.ask("clock", admin::ClockQuestion());
+  state.ask("clocks", admin::ClocksQuestion());
+  state.ask("cluster", admin::ClusterQuestion(), "");
+  state.ask("times", admin::TimesQuestion());
+  state.ask("predict", admin::PredictQuestion());
+  if (!shows_names) {
+    for (const char* name : {"locks", "waiting", "clients"})
+      state.add(name, R"({"error":")" + std::string(kNamesAreHidden) +
+                          R"(","locks":[],"deadlocks":[],"clients":[]})");
+    return state.finish();
   }
-  return out + "}\n";
+  state.ask("locks", limited_to<admin::HoldersQuestion>(50));
+  auto hottest = limited_to<admin::HoldersQuestion>(20);
+  hottest.waiting = hottest.hottest = true;
+  state.ask("waiting", hottest);
+  state.ask("clients", limited_to<admin::ClientsQuestion>(20));
+  return state.finish();
 }
 
 std::string StatusPage::search_json(const Search& search) {
   const auto& [word, name_of_lock, space, from_unix_ms, to_unix_ms] = search;
-  using nlohmann::json;
   const std::unique_lock lock(search_mutex_, std::try_to_lock);
   const Nanoseconds now_ns =
       std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
   if (!lock.owns_lock() || !searches_.take(now_ns, 5.0, 10.0)) return "";
   const bool is_filtered = !word.empty() || !name_of_lock.empty() || !space.empty();
-  json question{
-      {"scope", "cluster"}, {"search", word}, {"limit", is_filtered || to_unix_ms != 0 ? 50 : 5}};
-  if (!name_of_lock.empty()) question.update({{"key", name_of_lock}, {"queues", true}});
+  auto filter = limited_to<admin::LockSearch>(is_filtered || to_unix_ms != 0 ? 50 : 5);
+  filter.search = word;
+  filter.key = name_of_lock;
   if (!space.empty()) {
-    const std::optional<std::uint16_t> id = view_.settings.tenants()->find_namespace(space);
-    if (!id) return R"({"error":"a namespace is a number from 0 to 65535, or has a name"})";
-    question["namespace"] = *id;
+    filter.namespace_id = view_.settings.tenants()->find_namespace(space);
+    if (!filter.namespace_id)
+      return R"({"error":"a namespace is a number from 0 to 65535, or has a name"})";
   }
-  if (to_unix_ms != 0)
-    question.update({{"from_unix_ms", from_unix_ms}, {"to_unix_ms", to_unix_ms}});
-  std::string out = "{\"unix_ms\":" + std::to_string(unix_now_ns() / kMillisecond);
-  for (const auto& [name, command] :
-       {std::pair("locks", "holders"), std::pair("clients", "clients"),
-        std::pair("history", "history")}) {
-    if (!is_filtered && command != std::string_view("history")) continue;  // the state has them
-    if (!name_of_lock.empty() && command == std::string_view("clients")) continue;
-    question["command"] = command;
-    append(out, name,
-           answer_admin(question.dump(-1, ' ', false, json::error_handler_t::replace), view_,
-                        "/metrics", "status page", AdminRole::kWatcher));
+  PageSections found(view_);
+  admin::HoldersQuestion holders{filter};
+  holders.queues = !name_of_lock.empty();
+  if (is_filtered) found.ask("locks", holders);  // otherwise the state has them
+  if (is_filtered && name_of_lock.empty()) found.ask("clients", admin::ClientsQuestion{filter});
+  admin::HistoryQuestion history{filter};
+  if (to_unix_ms != 0) {
+    history.from_unix_ms = from_unix_ms;
+    history.to_unix_ms = to_unix_ms;
   }
-  return out + "}\n";
+  found.ask("history", history);
+  return found.finish();
 }
 
 std::string StatusPage::history_json(std::int64_t since_unix_ms) const {

@@ -3,7 +3,6 @@
 #include <prometheus/text_serializer.h>
 
 #include <charconv>
-#include <nlohmann/json.hpp>
 
 #include "hw/http/http_server.hpp"
 #include "src/node/admin/health.hpp"
@@ -99,11 +98,10 @@ void WebServer::turn() {
   server_->page.turn();
 }
 
-nlohmann::json WebServer::answer_operator(const nlohmann::json& question) {
-  const HttpServer::Answer answer =
-      server_->answer(true, {.path = question.value("path", "/"),
-                             .parameters = question.value("parameters", HttpServer::Parameters())});
-  return {{"status", answer.status}, {"content_type", answer.content_type}, {"body", answer.body}};
+admin::Page WebServer::answer_operator(const admin::PageQuestion& question) {
+  HttpServer::Answer answer =
+      server_->answer(true, {.path = question.path, .parameters = question.parameters});
+  return {answer.status, std::move(answer.content_type), std::move(answer.body)};
 }
 
 Result<std::unique_ptr<WebServer>> WebServer::serve(const std::string& address,

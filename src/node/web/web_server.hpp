@@ -4,7 +4,6 @@
 #pragma once
 
 #include <memory>
-#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "src/base/result.hpp"
@@ -25,7 +24,7 @@ class WebServer {
   // Samples the figures for the page's plots. Call it several times a second.
   void turn();
   // The admin command `page`: what a GET of `path` with `parameters` gives, with all names.
-  [[nodiscard]] nlohmann::json answer_operator(const nlohmann::json& question);
+  [[nodiscard]] admin::Page answer_operator(const admin::PageQuestion& question);
   // Empty without an address.
   [[nodiscard]] const std::string& metrics_url() const { return metrics_url_; }
 
