@@ -45,7 +45,7 @@ struct SettingsQuestion : admin::Question {
   void fields(admin::Fields& f) {
     Question::fields(f);
     f("name", name);
-    f("version", version);
+    f("version", version, admin::kUnlessEmpty);  // PeerDesk::bears_replay() knows the bytes
   }
 };
 
