@@ -63,6 +63,7 @@ enum {
   WIRE_OP_SET_VALUE = 26,
   WIRE_OP_GET_VALUE = 27,
   WIRE_OP_LIST = 28,
+  WIRE_OP_ACQUIRE_ITEM = 29,
 };
 
 #endif

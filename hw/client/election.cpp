@@ -103,6 +103,7 @@ Status lead(Client& client, std::string_view key, const std::function<void(const
     if (const auto longest_ns = client.prepare_work(grace_ns))
       return Error{explain_long_grace(grace_ns, *longest_ns)};
     Result<LockAnswer> answer = client.lock(key, options);
+    if (!answer.ok() && answer.error().code == ErrorCode::kUsage) return answer.error();
     if (answer.ok() && is_final(answer->status)) {
       return Error{printable(key) + ": " + wire::to_string(answer->status)};
     }

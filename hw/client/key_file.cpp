@@ -93,7 +93,22 @@ Status set_quota(std::string_view digits, std::uint32_t& quota) {
   return done();
 }
 
+Status set_rank_right(RankRights& ranks, const std::string& name, const std::string& value) {
+  if (name == "ask_to_yield") {
+    if (value != "true" && value != "false") return Error{"not true or false"};
+    ranks.may_ask_to_yield = value == "true";
+    return done();
+  }
+  std::uint32_t priority = 0;
+  if (!set_quota(value, priority).ok() || priority > wire::kPriorityMax)
+    return Error{"not a whole number from 0 to " + std::to_string(wire::kPriorityMax)};
+  ranks.priority_max = static_cast<std::uint8_t>(priority);
+  return done();
+}
+
 Status set_named_right(ClientKey& client, const std::string& name, const std::string& value) {
+  if (name == "priority_max" || name == "ask_to_yield")
+    return set_rank_right(client.ranks, name, value);
   if (std::uint32_t* const quota = quota_of(client.quotas, name)) return set_quota(value, *quota);
   for (const auto& [word, access] : kAccessNames) {
     if (name == word) return set_ranges(value, access, client.access);
@@ -112,12 +127,12 @@ Status read_limits(const toml::table& entry, ClientKey& client) {
   for (const auto& [key, value] : entry) {
     const std::string name(key.str());
     if (std::ranges::count(kOfTheKey, name) != 0) continue;
-    const bool is_quota = quota_of(client.quotas, name) != nullptr;
+    const bool is_number = quota_of(client.quotas, name) != nullptr || name == "priority_max";
     const bool is_list = name == "watch" || name == "read" || name == "write";
     if (is_list && !value.is_string()) return Error{name + ": what it says" + kNoRanges};
-    const std::string text = is_quota
-                                 ? std::to_string(value.value_exact<std::int64_t>().value_or(-1))
-                                 : value.value_or("");
+    std::string text = value.value_or("");
+    if (is_number) text = std::to_string(value.value_exact<std::int64_t>().value_or(-1));
+    if (!is_number && value.is_boolean()) text = value.value_or(false) ? "true" : "false";
     if (const Status set = set_right(client, name, text); !set.ok()) return set.error();
   }
   return done();
@@ -156,7 +171,7 @@ void drop_repeated_encrypt(std::string& text) {
 // Above the first [[client]], these settings would seem to restrict all clients and restrict none.
 Status check_top_level(const std::string& path, const toml::table& file) {
   for (const char* name : {"encrypt", "read", "write", "watch", "sessions_max", "locks_max",
-                           "acquires_per_second_max", "operate"}) {
+                           "acquires_per_second_max", "operate", "priority_max", "ask_to_yield"}) {
     if (file[name].is_value()) return Error{path + ": " + name + " belongs below a [[client]]"};
   }
   return done();
@@ -191,6 +206,9 @@ KeyRights rights_of(const ClientKey& client) {
   if (!client.access.restricted()) rights["write"] = "*";
   if (client.operate != OperatorRight::kNone)
     rights["operate"] = kOperatorRights.at(static_cast<std::size_t>(client.operate));
+  if (client.ranks.priority_max != wire::kPriorityMax)
+    rights["priority_max"] = std::to_string(client.ranks.priority_max);
+  if (!client.ranks.may_ask_to_yield) rights["ask_to_yield"] = "false";
   ClientQuotas quotas = client.quotas;
   for (const char* name : {"locks_max", "sessions_max", "acquires_per_second_max"}) {
     if (const std::uint32_t quota = *quota_of(quotas, name)) rights[name] = std::to_string(quota);

@@ -13,6 +13,8 @@
 //   encrypt = true         # no session in clear
 //   operate = "look"       # or "act": what it may ask at admin.address
 //   sessions_max = 10      # at most, of each lcore; as locks_max and acquires_per_second_max
+//   priority_max = 10      # of its waits
+//   ask_to_yield = false   # its waits may not ask holders to step down
 #pragma once
 
 #include <map>

@@ -48,6 +48,7 @@ struct Claimant {
   std::string program{};
   std::string text{};
   std::string who{};  // the last four in one phrase
+  std::uint8_t priority = 0;
 
   void fields(Fields& f) {
     f("client_id", client_id);
@@ -59,6 +60,7 @@ struct Claimant {
     f("program", program, kUnlessEmpty);
     f("text", text, kUnlessEmpty);
     f("who", who, kUnlessEmpty);
+    f("priority", priority, kUnlessEmpty);
   }
 };
 
@@ -338,6 +340,19 @@ struct TakeBackOrder : HoldOrder {
   void fields(Fields& f) {
     HoldOrder::fields(f);
     f("grace_ms", grace_ms);
+  }
+};
+
+// The wait of that session is served before all others. It fails unless the session is healthy.
+struct ChooseNextOrder : HoldOrder {
+  static constexpr const QuestionRow& kRow = *find_question("choose_next");
+  using Answer = Begun;
+
+  std::uint64_t session_id = 0;
+
+  void fields(Fields& f) {
+    HoldOrder::fields(f);
+    f("session_id", session_id);
   }
 };
 

@@ -1,3 +1,3 @@
 answers_lib = static_library('driftlock_answers', 'fields.cpp', 'reader.cpp', 'writer.cpp',
-  dependencies: [base_dep, json_dep])
-answers_dep = declare_dependency(link_with: answers_lib, dependencies: base_dep)
+  dependencies: [wire_dep, json_dep])
+answers_dep = declare_dependency(link_with: answers_lib, dependencies: wire_dep)

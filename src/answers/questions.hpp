@@ -5,6 +5,7 @@
 #include <array>
 
 #include "src/answers/fields.hpp"
+#include "src/wire/pools.hpp"
 
 namespace driftlock::admin {
 
@@ -54,6 +55,7 @@ inline constexpr auto kQuestions = std::to_array<QuestionRow>({
     {"backup", "", Effect::kOrders},
     {"force_release", "", Effect::kOrders},
     {"take_back", "", Effect::kOrders},
+    {"choose_next", "", Effect::kOrders},
     {"log_level", "", Effect::kOrdersOneNode},
     {"reload_keys", "", Effect::kOrdersOneNode},
     {"rehearse", "", Effect::kOrdersOneNode},
@@ -142,6 +144,12 @@ struct NamedLock : InNamespace {
   void fields(Fields& f) {
     InNamespace::fields(f);
     f("key", key, kBytes);
+    if (const std::optional<ItemKey> parts = ItemKey::parse(key)) {
+      std::string pool(parts->pool);
+      std::string item(parts->item);
+      f("pool", pool, kDerived | kBytes);
+      f("item", item, kDerived | kBytes);
+    }
   }
 };
 

@@ -87,6 +87,14 @@ T copy_of(const T* given) {
   return copy;
 }
 
+std::vector<std::string> items_in(const driftlock_lock_options& options) {
+  std::vector<std::string> items;
+  if (options.any_of == nullptr) return items;
+  for (const char* item : std::span(options.any_of, options.any_of_count))
+    items.emplace_back(item == nullptr ? "" : item);
+  return items;
+}
+
 bool make_operation(const driftlock_client& owner, const char* key, std::size_t key_length,
                     const driftlock_lock_options* given, client::Operation& operation) {
   if (!has_size(given, "driftlock_lock_options") || !has_name(key, key_length)) return false;
@@ -116,7 +124,12 @@ bool make_operation(const driftlock_client& owner, const char* key, std::size_t 
   operation.hold_min_ns = options.hold_min_ns;
   operation.resizes = options.resizes != 0;
   operation.patience_ns = client::patience_after(options.wait_ns, owner.timeout_ns);
-  return true;
+  const driftlock::Status ranked =
+      options.any_of != nullptr && options.any_of_count == 0
+          ? Error{"a pool needs at least one item"}
+          : set_rank(operation, options.priority, options.ask_to_yield != 0, items_in(options));
+  if (!ranked.ok()) fail(DRIFTLOCK_INVALID, ranked.error().message);
+  return ranked.ok();
 }
 
 bool is_reentrant(const driftlock_lock_options* given) {
@@ -348,7 +361,10 @@ int driftlock_lead_with(driftlock_client* owner, const char* key, size_t key_len
       .stop = given != nullptr ? stop_of_thread() : std::stop_token(),
       .hold_max_ns = asked.hold_max_ns,
       .hold_min_ns = asked.hold_min_ns,
-      .resizes = asked.resizes};
+      .resizes = asked.resizes,
+      .priority = asked.priority,
+      .asks_to_yield = asked.asks_to_yield,
+      .any_of = items_in(copy_of(given))};
   const auto work = [&](const Lock& lock) {
     const driftlock_lock shown{owner, {}, &lock};
     if (given == nullptr) return lead(user, &shown);
@@ -456,6 +472,12 @@ int driftlock_extend(const driftlock_lock* lock) {
 
 int driftlock_should_step_down(const driftlock_lock* lock) {
   return lock->get().should_step_down() ? 1 : 0;
+}
+
+size_t driftlock_item(const driftlock_lock* lock, char* item) {
+  const std::size_t length = lock->get().item().copy(item, DRIFTLOCK_ITEM_SIZE - 1);
+  item[length] = 0;
+  return length;
 }
 
 uint64_t driftlock_token(const driftlock_lock* lock) {

@@ -21,6 +21,7 @@ extern "C" {
 #define DRIFTLOCK_FOREVER INT64_MAX
 #define DRIFTLOCK_VALUE_MAX 1024  /* bytes of a lock's value */
 #define DRIFTLOCK_HANDLE_SIZE 256 /* room for the handle of a kept lock, and a zero byte */
+#define DRIFTLOCK_ITEM_SIZE 64    /* room for the name of a pool's item, and a zero byte */
 
 /* Outcomes. 0 and above are the node's answers (docs/protocol.md lists them all); negative ones
  * come from the library. */
@@ -121,6 +122,12 @@ typedef struct driftlock_lock_options {
   int64_t hold_min_ns;  /* least time from the grant until the lock is free; see driftlock_keep() */
   int64_t resizes;      /* 1: a semaphore that is in use with another size gets permits_max */
   int64_t grace_ns;     /* the time that work gets to stop; 0 = 1 s, less with a short term */
+  int32_t priority;     /* 0 to 100; a higher one is served first */
+  int32_t ask_to_yield; /* 1: holders of a lower priority are asked to step down */
+  /* If not null, the key names a pool, and the lock is one of these `any_of_count` items, whichever
+   * is free; see driftlock_item(). */
+  const char* const* any_of;
+  size_t any_of_count;
 } driftlock_lock_options;
 
 /* Why the last call in this thread had a negative outcome, for people. Valid until the next call.
@@ -322,11 +329,16 @@ int driftlock_await_resume(const driftlock_lock* lock, int64_t wait_ns);
 int64_t driftlock_remaining_ns(const driftlock_lock* lock);
 /* Starts the lock's longest hold anew, without a request. 0 if the lock is lost. */
 int driftlock_extend(const driftlock_lock* lock);
-/* 1 if a node expects this program to fail soon, and another waits: finish, and release the lock.
- * It stays held until then. Under driftlock_lead(), driftlock_still_held() becomes 0. */
+/* 1 if a waiter of a higher priority asks for the lock, or if a node expects this program to fail
+ * soon and another waits: finish, and release the lock. It stays held until then. Under
+ * driftlock_lead(), driftlock_still_held() becomes 0. */
 int driftlock_should_step_down(const driftlock_lock* lock);
 /* The fencing token: rises with every grant. Pass it to what the lock guards. */
 uint64_t driftlock_token(const driftlock_lock* lock);
+/* Copies the name of the lock's item, and a zero byte, to `item`, which has room for
+ * DRIFTLOCK_ITEM_SIZE bytes. Returns its length, which is 0 unless the lock is an item of a pool.
+ */
+size_t driftlock_item(const driftlock_lock* lock, char* item);
 
 /* These two tell the host's agent what the kernel cannot see. A report counts for the clients of
  * this process, else for its nearest parent that has one, such as the command of `driftlock lead`.

@@ -46,6 +46,11 @@ class held_lock {
   // resumption makes it true.
   [[nodiscard]] bool held() const noexcept { return lock_ && driftlock_still_held(lock_) != 0; }
   [[nodiscard]] std::uint64_t token() const noexcept { return lock_ ? driftlock_token(lock_) : 0; }
+  // Empty unless the lock is an item of a pool.
+  [[nodiscard]] std::string item() const {
+    std::array<char, DRIFTLOCK_ITEM_SIZE> name{};
+    return {name.data(), lock_ ? driftlock_item(lock_, name.data()) : 0};
+  }
   [[nodiscard]] std::chrono::nanoseconds remaining() const noexcept {
     return std::chrono::nanoseconds(lock_ ? driftlock_remaining_ns(lock_) : 0);
   }
@@ -143,7 +148,7 @@ inline void start(client_ptr owner, std::string_view name, const lock_options& g
   state->owner = std::move(owner);
   state->done = std::move(done);
   std::stop_token stop = given.stop;
-  const driftlock_lock_options options = to_c(given);
+  const c_options options(given);
   void* const user = new std::shared_ptr<pending>(state);
   const auto id =
       driftlock_acquire_start(handle, name.data(), name.size(), &options, pending::finish, user);
@@ -212,7 +217,7 @@ class connection {
       });
       return granted.get();
     }
-    const driftlock_lock_options options = api_detail::to_c(given);
+    const api_detail::c_options options(given);
     driftlock_lock* taken = nullptr;
     error = api_detail::code(
         driftlock_acquire(owner_.get(), name.data(), name.size(), &options, &taken));
@@ -273,7 +278,7 @@ class connection {
     };
     const std::shared_ptr<driftlock_stop> stop(driftlock_stop_new(), driftlock_stop_free);
     const std::stop_callback resign(given.stop, [&stop] { driftlock_stop_request(stop.get()); });
-    const driftlock_lock_options options = api_detail::to_c(given);
+    const api_detail::c_options options(given);
     driftlock_stop_use(stop.get());
     return api_detail::code(
         driftlock_lead_with(owner_.get(), name.data(), name.size(), &options, call, &work));

@@ -114,7 +114,10 @@ struct lock_options {
   bool stands_by = false;  // as a candidate in an election: a long wait raises no alert
   std::chrono::nanoseconds hold_min{};  // least time from the grant until the lock is free
   bool resizes = false;  // a semaphore that is in use with another size gets permits_max
-  std::chrono::nanoseconds grace{};  // a leader's time to stop; 0: one second
+  std::chrono::nanoseconds grace{};   // a leader's time to stop; 0: one second
+  int priority = 0;                   // 0 to 100; a higher one is served first
+  bool ask_to_yield = false;          // holders of a lower priority are asked to step down
+  std::vector<std::string> any_of{};  // the name is a pool: see held_lock::item()
 };
 
 // The state of a lock. The fields after `holders` and `waiters` describe the newest holder.
@@ -182,21 +185,33 @@ inline void check(const std::error_code& error, std::string_view subject,
 #endif
 }
 
-inline driftlock_lock_options to_c(const lock_options& given) {
-  driftlock_lock_options options{};
-  options.size = sizeof(options);
-  options.mode = given.permits_max > 0 ? int{DRIFTLOCK_SEMAPHORE} : static_cast<int>(given.mode);
-  options.wait_ns = given.wait.ns;
-  options.permits = given.permits;
-  options.permits_max = given.permits_max;
-  options.exclude_own = 1;
-  options.hold_max_ns = given.hold_max.count();
-  options.stands_by = given.stands_by;
-  options.hold_min_ns = given.hold_min.count();
-  options.resizes = given.resizes;
-  options.grace_ns = given.grace.count();
-  return options;
-}
+// It refers to the items of `given`.
+class c_options : public driftlock_lock_options {
+ public:
+  explicit c_options(const lock_options& given) : driftlock_lock_options{} {
+    size = sizeof(driftlock_lock_options);
+    mode = given.permits_max > 0 ? int{DRIFTLOCK_SEMAPHORE} : static_cast<int>(given.mode);
+    wait_ns = given.wait.ns;
+    permits = given.permits;
+    permits_max = given.permits_max;
+    exclude_own = 1;
+    hold_max_ns = given.hold_max.count();
+    stands_by = given.stands_by;
+    hold_min_ns = given.hold_min.count();
+    resizes = given.resizes;
+    grace_ns = given.grace.count();
+    priority = given.priority;
+    ask_to_yield = given.ask_to_yield;
+    for (const std::string& item : given.any_of) items_.push_back(item.c_str());
+    any_of = items_.empty() ? nullptr : items_.data();
+    any_of_count = items_.size();
+  }
+  c_options(const c_options&) = delete;
+  c_options& operator=(const c_options&) = delete;
+
+ private:
+  std::vector<const char*> items_;
+};
 
 inline std::vector<driftlock_group_member> to_c(const std::vector<group_member>& group) {
   std::vector<driftlock_group_member> members;

@@ -35,7 +35,14 @@ struct [[gnu::packed]] Question {
 // Follows the name of an acquire whose `hold_index` is 1.
 struct [[gnu::packed]] AcquireTerms {
   std::int64_t hold_max_ns;
-  std::uint8_t flags;  // 1: it stands by; 2: it resizes
+  std::uint8_t flags;  // 1: it stands by; 2: it resizes; 4: RankTerms follow
+};
+
+// It is followed by an ItemList.
+struct [[gnu::packed]] RankTerms {
+  std::uint8_t priority;
+  std::uint8_t asks_to_yield;
+  std::uint16_t items_length;
 };
 
 // Follows the name of a wire::TextRequest, and is followed by its text.
@@ -139,7 +146,7 @@ class Call {
     const bool single = operation.op == wire::Op::kAcquire;
     holds = std::vector<Hold>(single ? 1 : answer.group.size());
     for (std::size_t i = 0; i < holds.size(); ++i) {
-      holds[i].name = single ? operation.name : operation.group[i].name;
+      holds[i].name = single ? granted_name(operation, answer) : operation.group[i].name;
       holds[i].view = single ? answer.lock : answer.group[i].lock;
       holds[i].token = single ? answer.reply.token : answer.group[i].token;
     }
@@ -157,6 +164,13 @@ namespace {
 Call& begin(Handle& handle, const PythonConnection& connection) {
   handle.call = new std::shared_ptr<Call>(std::make_shared<Call>(connection.client));
   return **handle.call;
+}
+
+void read_rank(const char* bytes, client::Operation& operation) {
+  const auto terms = wire::load<RankTerms>(reinterpret_cast<const std::uint8_t*>(bytes));
+  operation.priority = terms.priority;
+  operation.asks_to_yield = terms.asks_to_yield != 0;
+  operation.text.assign(bytes + sizeof(terms), terms.items_length);
 }
 
 void read_question(const Question& asked, const PythonConnection& connection,
@@ -183,6 +197,7 @@ void read_question(const Question& asked, const PythonConnection& connection,
     operation.hold_max_ns = terms.hold_max_ns;
     operation.stands_by = (terms.flags & 1) != 0;
     operation.resizes = (terms.flags & 2) != 0;
+    if ((terms.flags & 4) != 0) read_rank(name.data() + name.size() + sizeof(terms), operation);
   } else if (client::is_text_request(asked.op)) {
     const char* const end = name.data() + name.size();
     const auto terms = wire::load<TextTerms>(reinterpret_cast<const std::uint8_t*>(end));

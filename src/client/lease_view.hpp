@@ -183,9 +183,11 @@ class LockView {
            is_overlong_.load(std::memory_order_relaxed);
   }
 
-  void mark_failed() { has_failed_.store(true, std::memory_order_relaxed); }
-  [[nodiscard]] bool has_failed() const { return has_failed_.load(std::memory_order_relaxed); }
-
+  // For the history: the release gets this one of the wire::ReleaseFlags.
+  void mark_end(std::uint8_t flag) { end_flags_.fetch_or(flag, std::memory_order_relaxed); }
+  [[nodiscard]] std::uint8_t end_flags() const {
+    return end_flags_.load(std::memory_order_relaxed);
+  }
   // True at the first request. caller: the session's thread.
   [[nodiscard]] bool ask_to_step_down(std::string_view cause = {}) {
     if (should_step_down()) return false;
@@ -219,7 +221,7 @@ class LockView {
     should_step_down_.store(false, std::memory_order_relaxed);
     is_taken_back_.store(false, std::memory_order_relaxed);
     is_overlong_.store(false, std::memory_order_relaxed);
-    has_failed_.store(false, std::memory_order_relaxed);
+    end_flags_.store(0, std::memory_order_relaxed);
     was_told_.store(false, std::memory_order_relaxed);
     lost_.store(false, std::memory_order_relaxed);
   }
@@ -248,7 +250,7 @@ class LockView {
   std::atomic<bool> should_step_down_{false};
   std::atomic<bool> is_taken_back_{false};
   std::atomic<bool> is_overlong_{false};
-  std::atomic<bool> has_failed_{false};
+  std::atomic<std::uint8_t> end_flags_{0};
   std::atomic<bool> was_told_{false};
   FinalDeadline early_end_;
   FinalDeadline limit_;

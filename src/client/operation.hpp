@@ -11,10 +11,12 @@
 #include <vector>
 
 #include "src/base/assert.hpp"
+#include "src/base/result.hpp"
 #include "src/base/time.hpp"
 #include "src/client/lease_view.hpp"
 #include "src/wire/endpoint.hpp"
 #include "src/wire/long_name.hpp"
+#include "src/wire/pools.hpp"
 #include "src/wire/requests.hpp"
 
 namespace driftlock::client {
@@ -92,7 +94,8 @@ struct Operation {
   std::uint64_t page_from = 0;
   Endpoint at;
   bool asks_who = false;  // query: also list holders and waiters, in Completion::page
-  std::string text;       // describe, and a wire::TextRequest: its text
+  // Describe, and a wire::TextRequest: its text. Acquire: an ItemList, if `name` is a pool.
+  std::string text;
   // Slot map: an owner that does not answer (wire::endpoint_word()), 0 = none.
   std::uint64_t unreachable = 0;
   // After this long beyond wait_ns without an answer the operation ends as kUnreachable. An acquire
@@ -103,6 +106,8 @@ struct Operation {
   bool passes_release = false;
   std::uint32_t map_version = 0;  // reclaim complete: the map under which the locks moved
   bool stands_by = false;         // acquire: as a candidate in an election; a long wait is expected
+  std::uint8_t priority = 0;      // acquire
+  bool asks_to_yield = false;     // acquire: holders of a lower priority are asked to step down
   Nanoseconds hold_max_ns = 0;    // acquire, group: see HoldLimits; 0 = only the namespace's limit
   bool resizes = false;           // acquire: a semaphore in use with another size gets this one
   Nanoseconds hold_min_ns = 0;    // Client::acquire(): keep the lock for this time
@@ -126,6 +131,9 @@ struct Operation {
     }
   }
 
+  // These two are for an acquire.
+  [[nodiscard]] bool is_for_item() const { return !text.empty(); }
+  [[nodiscard]] bool is_ranked() const { return priority != 0 || is_for_item(); }
   void name_lock(std::uint16_t namespace_id, std::string_view lock) {
     name = LockName(namespace_id, lock);
     full_name = lock.size() > wire::kKeyBytesMax ? lock : std::string_view();
@@ -168,6 +176,31 @@ struct Completion {
   bool passed_release = false;     // it was sent while a release of its lock was unanswered
   std::uint64_t kept_secret = 0;   // of an acquire with a least hold: it ends that hold
 };
+
+// The lock that an acquire was granted.
+[[nodiscard]] inline LockName granted_name(const Operation& acquire, const Completion& granted) {
+  const bool is_item = acquire.is_for_item() && granted.lock != nullptr;
+  return is_item ? LockName(acquire.name.namespace_id, granted.lock->name()) : acquire.name;
+}
+
+// Checks and sets the fields of an acquire whose name and mode are set. The Error is for people.
+[[nodiscard]] inline Status set_rank(Operation& acquire, std::int64_t priority, bool asks_to_yield,
+                                     std::vector<std::string> items) {
+  if (priority < 0 || priority > wire::kPriorityMax)
+    return Error{"a priority is 0 to 100", ErrorCode::kUsage};
+  if (asks_to_yield && priority == 0)
+    return Error{"a wait that asks holders to yield needs a priority above 0", ErrorCode::kUsage};
+  acquire.priority = static_cast<std::uint8_t>(priority);
+  acquire.asks_to_yield = asks_to_yield;
+  if (items.empty()) return done();
+  if (acquire.mode != wire::Mode::kExclusive)
+    return Error{"an item of a pool is held exclusively", ErrorCode::kUsage};
+  auto list = ItemList::encode(acquire.lock_name(), std::move(items));
+  if (!list) return Error{list.error(), ErrorCode::kUsage};
+  acquire.text = std::move(list).value();
+  acquire.own_hold = true;
+  return done();
+}
 
 enum class EventKind : std::uint8_t {
   kOpened,       // a session is open (again): nothing is held in it yet

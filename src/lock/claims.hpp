@@ -6,6 +6,7 @@
 #include "src/lock/groups.hpp"
 #include "src/lock/holds.hpp"
 #include "src/lock/waits.hpp"
+#include "src/lock/yields.hpp"
 
 namespace driftlock {
 
@@ -13,11 +14,17 @@ struct Claims {
   Claims(Ledger& ledger, Outputs& out, Authority& authority, std::pmr::memory_resource* memory)
       : holds(ledger, out, authority),
         early(ledger, out, authority, holds, memory),
-        waits(ledger, out, authority, early, memory),
+        ranks(ledger, memory),
+        pools(ledger, authority, ranks, memory),
+        yields(ledger, out, authority, ranks, pools, memory),
+        waits(ledger, out, authority, early, ranks, pools, memory),
         groups(ledger, out, authority, holds, early, waits) {}
 
   Holds holds;
   EarlyGrants early;
+  Ranks ranks;
+  Pools pools;
+  Yields yields;
   Waits waits;
   Groups groups;
 };

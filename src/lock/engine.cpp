@@ -75,6 +75,7 @@ void Engine::advance(const ClockReading& reading, Nanoseconds unread_ns) {
     queues_.serve(now);
   });
   claims_.early.turn(now, kTimersPerTurn);
+  if (claims_.yields.any() && now.state != ClockState::kLost) claims_.yields.turn(ClockNow(now));
   if (take_backs_.any() && now.state != ClockState::kLost) take_backs_.turn(ClockNow(now));
   queues_.serve(now);
   sessions_.give_back_claims(now);
@@ -193,6 +194,9 @@ void Engine::serve(std::uint32_t session, const Request& request, std::uint64_t 
       return;
     case Op::kClose:
       return sessions_.end(session);
+    case Op::kAcquireItem:  // without the records that list its items
+      slot.status = Status::kBadRequest;
+      return;
     default:
       DRIFTLOCK_ASSERT(false && "the table says that it uses a slot");
   }
@@ -221,6 +225,8 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
     const bool fits = more.size() >= wire::more_records(group.lock_count);
     if (request.op == Op::kReclaim) {
       reclaim_many(session, request.flags, {names.data(), names_bytes}, slot, context.now);
+    } else if (request.op == Op::kAcquireItem) {
+      acquire_item(session, request, {names.data(), names_bytes}, slot, context.now);
     } else if (fits && claims_.groups.parse(group, {names.data(), names_bytes}, members)) {
       acquire_group(session, group, {members.data(), group.lock_count}, slot, context.now);
       queues_.serve(context.now);
@@ -361,32 +367,6 @@ bool Engine::next_push(Push& push) {
     if (answers_.write(out_.pushes.take(), push)) return true;
   }
   return false;
-}
-
-std::optional<QueuePlace> Engine::queue_place(std::uint32_t session, const Request& request,
-                                              std::uint64_t key_hash, const Reply& reply,
-                                              const ClockReading& now) const {
-  const LockTable& locks = ledger_.locks;
-  const std::uint32_t lock = locks.find(key_hash, lock_named_by(request));
-  if (lock == kNil || locks.first_holder(lock) == kNil) return std::nullopt;
-  const auto behind = [&](std::uint32_t waiters, std::uint16_t permits) {
-    return place_behind(locks, lock, waiters, permits, now.tai.middle());
-  };
-  const LockRecord& state = locks.lock(lock);
-  if (request.op != Op::kQuery) {
-    const std::uint32_t claim = ledger_.sessions.slot(session, request.slot).waiter;
-    const bool is_plain = request.op == Op::kAcquire && claim != kNil;
-    return behind(wire::as<wire::WaitReply>(reply).waiters_ahead,
-                  is_plain ? locks.claim(claim).permits : usual_permits(state));
-  }
-  std::uint32_t waiter = locks.first_waiter(lock);
-  if (waiter == kNil && state.permits_used + usual_permits(state) <= state.permits_max)
-    return std::nullopt;
-  for (std::uint32_t ahead = 0; waiter != kNil && ahead < Ledger::kHoldersCounted; ++ahead) {
-    if (locks.claim(waiter).session == session) return behind(ahead, locks.claim(waiter).permits);
-    waiter = locks.next_waiter(waiter);
-  }
-  return behind(wire::as<wire::QueryReply>(reply).waiters, usual_permits(state));
 }
 
 void Engine::set_duties(const Duties* duties) {

@@ -8,7 +8,7 @@
 //  - a kept lock stays taken until its time, whatever becomes of its holder's session;
 //  - a request slot's sequence number acts once; repeats get the same answer;
 //  - a lock's tokens rise, also across restarts and owners;
-//  - waiters are served in order of arrival;
+//  - waiters are served by priority, and then in order of arrival;
 //  - while the clock is LOST, nothing is granted or extended, and no lease expires;
 //  - an early grant is a hold like any other: nobody else has the lock until it is given back, or
 //    released, or the node's `earliest` is past its end;
@@ -16,10 +16,10 @@
 //    next incarnation knows when the last of them is over.
 //
 // The parts, each depending on those before it: Ledger (who holds, who waits), Roster,
-// ReclaimWindows, Leases, SlotOwnership, Holds, EarlyGrants, Waits, Groups, Queues (who is served
-// next), Suspects, Sessions, Transfers, KeptLocks, Suspensions, Rights, LockOperations. A part that
-// frees a lock notes it in Vacancies; Queues::serve() serves all of these before the engine answers
-// or does anything else.
+// ReclaimWindows, Leases, SlotOwnership, Holds, EarlyGrants, Ranks, Pools, Yields, Waits, Groups,
+// Queues (who is served next), Suspects, Sessions, Transfers, KeptLocks, Suspensions, Rights,
+// LockOperations. A part that frees a lock notes it in Vacancies; Queues::serve() serves all of
+// these before the engine answers or does anything else.
 #pragma once
 
 #include <bitset>
@@ -103,6 +103,11 @@ class Engine {
   // See TakeBacks::begin().
   [[nodiscard]] bool take_back(const LockKey& name, std::uint64_t token, Duration grace,
                                const ClockReading& now);
+  // An operator's order: this session's wait is served next. The session must first show that it is
+  // alive. So call this with `lease_end_ns` at kNever, and again while the result is kSilent.
+  enum class Candidacy : std::uint8_t { kChosen, kSilent, kSuspect, kNotWaiting };
+  [[nodiscard]] Candidacy choose_next(const LockKey& name, std::uint64_t session_id,
+                                      Nanoseconds& lease_end_ns, const ClockReading& now);
   // Whether the lock stays taken because the forced end of a resumable hold is not stored yet.
   [[nodiscard]] bool awaits_forced_end(const LockKey& name);
 
@@ -172,6 +177,7 @@ class Engine {
     return ledger_.visit_locks(cursor, records, visit);
   }
   [[nodiscard]] const LockTable& locks() const { return ledger_.locks; }
+  [[nodiscard]] const Ranks& ranks() const { return claims_.ranks; }
   [[nodiscard]] const Ledger& ledger() const { return ledger_; }
   [[nodiscard]] const NamespaceTimes& times() const { return out_.times; }
   [[nodiscard]] HoldTrail& trail() { return ledger_.trail; }
@@ -306,6 +312,10 @@ class Engine {
   void acquire_group(std::uint32_t session, const wire::AcquireGroupRequest& request,
                      std::span<const GroupLock> members, RequestSlot& slot,
                      const ClockReading& now);
+  void acquire_item(std::uint32_t session, const wire::Request& request,
+                    std::span<const std::uint8_t> body, RequestSlot& slot, const ClockReading& now);
+  // kNil unless the session waits for this lock alone.
+  [[nodiscard]] std::uint32_t wait_of(const LockKey& name, std::uint32_t session) const;
   void reclaim_many(std::uint32_t session, std::uint8_t flags,
                     std::span<const std::uint8_t> entries, RequestSlot& slot,
                     const ClockReading& now);

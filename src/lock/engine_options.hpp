@@ -30,6 +30,7 @@ struct EngineOptions {
   std::uint32_t changes_max = 16;             // the size of the ChangeLog
   std::uint32_t kept_max = 64;                // holds that are kept or have a value
   std::uint32_t take_backs_max = 256;         // holds that are being taken back
+  std::uint16_t item_lists_max = 4;           // see Pools
   std::uint32_t groups_max = 1024;            // group acquires whose answer is remembered
   std::uint32_t sessions_per_client_max = 0;  // 0: no limit
   std::uint32_t advances_max = 1024;          // early grants not known to be used

@@ -46,6 +46,7 @@ bool Engine::grant_in_advance(std::uint64_t key_hash, const LockKey& name, std::
                               Nanoseconds term_ns, const ClockReading& now) {
   // In a cluster a lock may get another owner, who would not know of it.
   if (ledger_.options.clustered || !claims_.early.takes(session) || claims_.early.full() ||
+      ItemKey::parse(as_text(name.key)) ||
       !rights_.may(session, name.namespace_id, Access::kWrite) ||
       ledger_.sessions.at(session).state != SessionState::kActive ||
       authority_.ownership.may_grant(now, name) != wire::Status::kOk) {

@@ -44,7 +44,7 @@ class Holds {
     const Claim& holder = ledger_.locks.claim(claim);
     const std::uint64_t client_id = ledger_.sessions.at(holder.session).client_id;
     return {holder.token, make_ticket(ledger_.options.ticket_key, client_id, key_hash, holder.token,
-                                      holder.permits)};
+                                      holder.permits, ledger_.priority_of(claim))};
   }
 
   // Ends a hold that is not an early grant (see EarlyGrants); its waiters are served soon.
@@ -72,7 +72,7 @@ class Holds {
   [[nodiscard]] std::uint32_t reissue(std::uint32_t claim, std::uint32_t waited_us = 0);
   // The current token of the hold that this request slot's acquire was granted.
   [[nodiscard]] std::uint64_t held_under(const RequestSlot& slot) const {
-    if (slot.reissued_low == kNil) return slot.granted.token;
+    if (slot.reissued_low == kNil || slot.op == wire::Op::kAcquireItem) return slot.granted.token;
     return ledger_.far_tokens.after(slot.granted.token, slot.reissued_low);
   }
 

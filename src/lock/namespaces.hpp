@@ -33,6 +33,7 @@ struct NamespaceOptions {
   // For all lcores of all nodes together; 0: no limit.
   std::uint32_t total_locks_max = 0;
   std::uint32_t total_kept_max = 0;
+  bool has_strict_priorities = false;  // a low one may starve
 };
 
 // Whether an lcore with `slots` slots may have more than `count` of a total. Names fall into slots

@@ -40,6 +40,7 @@ struct QueuePlace {
   const double scale = sampled == 0 ? 0 : static_cast<double>(waiters) / sampled;
   const Nanoseconds held_ns = held_us * kMicrosecond;
   const LockRecord& state = locks.lock(lock);
+  if (state.permits_max == kPoolPermits) return {};
   if (state.permits_max == kRwPermits) {
     if (is_reader && turns == 1) return {permits == kRwPermits ? 1.0 : 0.0, 1, held_ns};
     return {turns * scale - (is_reader && permits != kRwPermits ? 1 : 0), 1, held_ns};

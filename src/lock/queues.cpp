@@ -17,6 +17,11 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = vacancy.lock;
   if (!locks.in_use(lock)) return;  // a duplicate entry; the lock is gone
+  if (ledger_.is_pool(lock)) [[unlikely]] {
+    claims_.pools.serve(lock, now);
+    if (locks.idle(lock)) ledger_.forget(lock);
+    return;
+  }
   while (locks.has_waiters(lock)) {
     const std::uint32_t head = locks.first_waiter(lock);
     if (end_hopeless(head) || lets_others_go_first(head)) continue;
@@ -29,8 +34,9 @@ void Queues::settle(const Vacancy& vacancy, const ClockReading& now) {
     if (locks.claim(head).wait_kind == WaitKind::kParked) return claims_.waits.call(head, now);
     grant(vacancy, head, now);
   }
-  if (vacancy.released && locks.idle(lock)) out_.events.add_freed(lock, now, vacancy.after_early);
-  ledger_.forget_if_idle(lock);
+  if (!locks.idle(lock) || (ledger_.pool_waiters != 0 && claims_.pools.offer(lock, now))) return;
+  if (vacancy.released) out_.events.add_freed(lock, now, vacancy.after_early);
+  ledger_.forget(lock);
 }
 
 // Ends the wait of a session that is over, ahead of its cleanup, and an upgrade of a hold that was
@@ -54,7 +60,7 @@ bool Queues::end_hopeless(std::uint32_t head) {
 // the front.
 bool Queues::lets_others_go_first(std::uint32_t head) {
   if (!ledger_.is_unhealthy(ledger_.locks.claim(head).session)) return false;
-  LockTable& locks = ledger_.locks;
+  const LockTable& locks = ledger_.locks;
   const Claim& first = locks.claim(head);
   const bool is_plain = first.wait_kind == WaitKind::kPlain || first.wait_kind == WaitKind::kParked;
   if (!is_plain) return false;
@@ -62,7 +68,7 @@ bool Queues::lets_others_go_first(std::uint32_t head) {
   for (std::uint32_t i = locks.next_waiter(head); i != kNil && budget-- > 0;
        i = locks.next_waiter(i)) {
     if (ledger_.is_unhealthy(locks.claim(i).session)) continue;
-    locks.move_to_end(head);
+    claims_.ranks.move_to_end(head);
     out_.gauges.passed_over.add();
     return true;
   }
@@ -107,6 +113,8 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
   const std::uint32_t waited_us = wrapped_us(now.tai.middle()) - waiter.since_us;
   RequestSlot& slot = ledger_.sessions.slot(waiter.session, waiter.request_slot);
   const std::uint32_t own = waiter.wait_kind == WaitKind::kUpgrade ? upgraded(head) : kNil;
+  const std::uint8_t priority = ledger_.priority_of(head);
+  claims_.ranks.note_turn(head);
   claims_.waits.remove(head);
   std::uint32_t claim = own;
   std::uint32_t former = kNil;
@@ -117,6 +125,7 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
     claim = claims_.holds.grant(lock, waiter.session, waiter.permits, waiter.predicted_release_us,
                                 now, waited_us);
     DRIFTLOCK_ASSERT(claim != kNil);  // the waiter's own claim was freed just now
+    ledger_.set_priority(claim, priority);
     if (waiter.wait_kind != WaitKind::kGroup)
       ledger_.begin_use(claim, HoldStep::kGranted, waited_us);
   }
@@ -135,6 +144,7 @@ void Queues::grant(const Vacancy& vacancy, std::uint32_t head, const ClockReadin
   slot.state = SlotState::kAnswered;
   slot.status = Status::kOk;
   slot.former_low = former;
+  if (slot.op == wire::Op::kAcquireItem) slot.item = claims_.pools.wish_of(head).item;
   slot.granted = claims_.holds.answer_for(claim, key_hash);
   out_.pushes.answer(waiter.session, waiter.request_slot, slot.sequence);
 }

@@ -1,4 +1,4 @@
-// Queues: who is served next. Waiters are served in the order of their arrival; a waiter of a
+// Queues: who is served next. Waiters are served in the order that Ranks keeps; a waiter of a
 // suspect session lets others go first. Owned by one lcore.
 #pragma once
 

@@ -94,7 +94,7 @@ wire::OpenReply Sessions::accept(const OpenGate::Open& open, std::uint32_t index
   reply.node_nonce = node_nonce(session, request.client_nonce);
   reply.term_ns = session.term_ns();
   reply.lease_end_ns = session.lease_end_ns;
-  reply.features = wire::kRequiredFeatures;
+  reply.features = wire::kRequiredFeatures | wire::kRanksWaits;
   if (ledger_.options.sessions.wide_sessions_max != 0) reply.features |= wire::kAddsSlots;
   reply.hold_max_ms = ledger_.namespaces.options(request.namespace_id).hold_max_ms;
   if (ledger_.options.clustered) {

@@ -107,7 +107,7 @@ OrderResult Suspects::ask_renewal(const SessionOrder& order) {
 bool Suspects::has_healthy_waiter(std::uint32_t lock, std::uint32_t holder_session) const {
   const LockTable& locks = ledger_.locks;
   std::uint32_t budget = kClaimsScanned;
-  for (std::uint32_t i = locks.first_waiter(lock); i != kNil && budget-- > 0;
+  for (std::uint32_t i = locks.first_waiter(ledger_.queue_of(lock)); i != kNil && budget-- > 0;
        i = locks.next_waiter(i)) {
     const std::uint32_t session = locks.claim(i).session;
     if (session != holder_session && !ledger_.is_unhealthy(session)) return true;
@@ -167,7 +167,7 @@ std::uint32_t Suspects::take_all_from(std::uint32_t session, const ClockReading&
   for (std::uint32_t i = locks.last_of_session(ledger_.sessions.at(session).claims);
        i != kNil && budget-- > 0; i = locks.next_of_session(i)) {
     const std::uint32_t lock = locks.lock_of(i);
-    if (locks.claim(i).holds() && locks.has_waiters(lock)) wanted[count++] = lock;
+    if (locks.claim(i).holds() && locks.has_waiters(ledger_.queue_of(lock))) wanted[count++] = lock;
   }
   std::uint32_t taken = 0;
   for (std::uint32_t i = 0; i < count; ++i) taken += take_from(wanted[i], now);

@@ -28,6 +28,9 @@ std::uint32_t Waits::add(std::uint32_t lock, std::uint32_t session, const Wanted
   } else {
     set_deadline(claim, wanted.wait_ns, now);
   }
+  ledger_.set_priority(claim, wanted.priority);
+  const bool is_not_passed = wanted.is_try || wanted.kind == WaitKind::kUpgrade;
+  ranks_.enter(claim, is_not_passed ? Ranks::kNotPassed : wanted.priority, wanted.is_candidate);
   // A restart loses the queues. For a while, returning waiters regain their places.
   if (wanted.since_ns < began_ns_ && now.tai.earliest < saturating_add(began_ns_, kComebackNs)) {
     waiter.since_us = wrapped_us(wanted.since_ns);
@@ -110,7 +113,7 @@ void Waits::put_before_later(std::uint32_t claim) {
        i = locks.next_waiter(i)) {
     const Claim& other = locks.claim(i);
     const bool later = static_cast<std::int32_t>(other.since_us - since_us) > 0;
-    if (later && other.wait_kind != WaitKind::kUpgrade) return locks.move_before(claim, i);
+    if (later && ranks_.of(i) == ranks_.of(claim)) return locks.move_before(claim, i);
   }
 }
 

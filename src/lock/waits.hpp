@@ -11,6 +11,7 @@
 
 #include "src/lock/early_grants.hpp"
 #include "src/lock/leases.hpp"
+#include "src/lock/pools.hpp"
 #include "src/lock/tables/ledger.hpp"
 #include "src/lock/tables/push_queue.hpp"
 #include "src/lock/tables/timer_wheel.hpp"
@@ -27,12 +28,14 @@ namespace driftlock {
 
 class Waits {
  public:
-  Waits(Ledger& ledger, Outputs& out, Authority& authority, EarlyGrants& early,
-        std::pmr::memory_resource* memory)
+  Waits(Ledger& ledger, Outputs& out, Authority& authority, EarlyGrants& early, Ranks& ranks,
+        Pools& pools, std::pmr::memory_resource* memory)
       : ledger_(ledger),
         out_(out),
         authority_(authority),
         early_(early),
+        ranks_(ranks),
+        pools_(pools),
         timers_(ledger.options.locks.claims_max, memory),
         deadlines_(ledger.options.locks.claims_max, memory),
         recounted_ms_(ledger.options.locks.claims_max, memory),
@@ -45,12 +48,16 @@ class Waits {
     Nanoseconds wait_ns = 0;
     std::uint32_t predicted_release_us = 0;
     Nanoseconds since_ns = kNever;  // in the past if the wait began at the previous incarnation
+    std::uint8_t priority = 0;
+    bool is_candidate = false;
+    bool is_try = false;
   };
   // Joins the lock's queue; kNil if the pool of claims is used up.
   [[nodiscard]] std::uint32_t add(std::uint32_t lock, std::uint32_t session, const Wanted& wanted,
                                   const ClockReading& now);
   void remove(std::uint32_t claim) {
     timers_.cancel(timer_of(claim));
+    pools_.end_wait(claim);
     ledger_.remove_waiter(claim);
   }
   // Ends a wait outside a group with `status`, which is pushed unless the waiter cancelled it. Does
@@ -123,6 +130,8 @@ class Waits {
   Outputs& out_;
   Authority& authority_;
   EarlyGrants& early_;
+  Ranks& ranks_;
+  Pools& pools_;
   TimerWheel timers_;
   std::pmr::vector<Nanoseconds> deadlines_;       // steady: see LeaseClock
   std::pmr::vector<std::uint32_t> recounted_ms_;  // the length of a wait; 0: its deadline is final

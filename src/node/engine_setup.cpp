@@ -20,6 +20,7 @@ EngineOptions Node::engine_options() const {
   engine.locks.locks_max = u32(limits.locks_max);
   engine.locks.claims_max = u32(limits.claims_max);
   engine.locks.long_keys_max = u32(limits.long_keys_max);
+  engine.item_lists_max = 256;
   engine.groups_max = u32(limits.groups_max);
   // A lower limit does not end the locks that were kept under a higher one.
   engine.kept_max =

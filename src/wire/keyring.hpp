@@ -27,6 +27,14 @@ struct ClientQuotas {
   friend bool operator==(const ClientQuotas&, const ClientQuotas&) = default;
 };
 
+// How far a client may go before others.
+struct RankRights {
+  std::uint8_t priority_max = wire::kPriorityMax;
+  bool may_ask_to_yield = true;
+
+  friend bool operator==(const RankRights&, const RankRights&) = default;
+};
+
 struct ClientKey {
   std::uint64_t id = 0;
   std::string name;
@@ -37,6 +45,7 @@ struct ClientKey {
   std::string service{};                 // that `key` is bound to; empty: none
   bool encrypt = false;
   OperatorRight operate = OperatorRight::kNone;
+  RankRights ranks{};
 };
 
 enum class KeyAge : std::uint8_t { kCurrent, kFormer, kWithdrawn };
@@ -117,6 +126,9 @@ class Keyring {
     return entry_of(client_id).quotas;
   }
 
+  [[nodiscard]] const RankRights& ranks(std::uint64_t client_id) const {
+    return entry_of(client_id).ranks;
+  }
   // The place, below places(), of a known or withdrawn client.
   [[nodiscard]] std::size_t position(std::uint64_t client_id) const {
     return entry_of(client_id).place;
@@ -152,12 +164,13 @@ class Keyring {
     std::vector<SecretKey> former_keys;
     bool encrypt = false;
     std::string name;
+    RankRights ranks;
   };
   using Entries = std::vector<Entry>;
 
   [[nodiscard]] static Entry make_entry(const ClientKey& client, std::size_t place) {
-    return {client.id,          place,          client.key, client.access, client.quotas,
-            client.former_keys, client.encrypt, client.name};
+    return {client.id,          place,          client.key,  client.access, client.quotas,
+            client.former_keys, client.encrypt, client.name, client.ranks};
   }
   void finish() {
     std::sort(entries_.begin(), entries_.end(),

@@ -48,6 +48,9 @@ constexpr bool is_upkeep(Op op) {
 constexpr bool takes_more(Op op) {
   return operations_internal::is<&OperationRow::takes_more>(op);
 }
+constexpr bool acquires_one(Op op) {
+  return op == Op::kAcquire || op == Op::kAcquireItem;
+}
 constexpr Right right_of(Op op) {
   const auto number = static_cast<std::size_t>(op);
   return number < kOpCount ? kOperations[number].right : Right::kNone;

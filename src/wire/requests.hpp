@@ -20,6 +20,17 @@ static_assert(std::is_trivially_copyable_v<Request>);
 inline std::uint64_t token_of(const Request& request) {
   return names_hold(request.op) ? std::uint64_t{as<HoldRequest>(request).token} : 0;
 }
+// AcquireRequest::standing.
+constexpr std::uint8_t standing_of(std::uint8_t priority, bool stands_by) {
+  return static_cast<std::uint8_t>(2 * priority + (stands_by ? 1 : 0));
+}
+inline std::uint8_t priority_of(const AcquireRequest& request) {
+  return request.standing / 2;
+}
+inline bool stands_by(const AcquireRequest& request) {
+  return request.standing % 2 != 0;
+}
+
 // The number of records that follow a request.
 inline std::size_t more_count(const Request& request) {
   return takes_more(request.op) ? as<ContinuedRequest>(request).more_count : 0;

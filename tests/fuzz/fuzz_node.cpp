@@ -216,7 +216,7 @@ wire::Request Node::compose(Script& script, Client& client) {
   // Every byte of a record is filled, whatever its operation makes of it.
   auto& fields = wire::as<wire::AcquireRequest>(request);
   const std::uint8_t other_slot = order % (kSlots + 1);
-  fields.stands_by = other_slot;
+  fields.standing = other_slot;
   fields.permits = script.byte() % 8;
   fields.permits_max = fields.permits + order % 4;
   if (request.op == Op::kRelease) {

@@ -7,7 +7,7 @@ unit_modules = {
       ['codec'],
       [answers_dep, json_dep]],
     'wire': [
-      ['keyring', 'mac_portable', 'map_runs', 'probe_layout', 'protocol_vectors', 'seal', 'wire'],
+      ['keyring', 'mac_portable', 'map_runs', 'pools', 'probe_layout', 'protocol_vectors', 'seal', 'wire'],
       [lock_dep, hw_client_dep, json_dep]],
     'datapath': [
       ['backlog', 'fast_path', 'frame'],
@@ -17,7 +17,7 @@ unit_modules = {
        'engine_held', 'engine_kept', 'engine_modes', 'engine_orders', 'engine_parts', 'engine_reports',
        'engine_sizes', 'engine_restart', 'engine_resume', 'engine_roles', 'engine_roster', 'engine_sticky', 'engine_take_back',
        'engine', 'lease_horizon', 'lock_table', 'namespace_times', 'open_gate', 'tokens',
-       'failed_waits', 'queue_place', 'timer_wheel'],
+       'engine_ranks', 'failed_waits', 'queue_place', 'timer_wheel'],
       [datapath_dep]],
     'client': [
       ['client_advance', 'client_audit', 'client_backlog', 'client_parking',

@@ -14,6 +14,8 @@ const (
 	opsSentMax           = 12
 	keyBytesMax          = 64
 	groupKeysMax         = 16
+	priorityMax          = 100
+	itemsMax             = 4096
 	descriptionBytesMax  = 240
 	valueBytesMax        = 1024
 	keptSMax             = 2592000
@@ -72,6 +74,7 @@ const (
 	opSetValue        = 26
 	opGetValue        = 27
 	opList            = 28
+	opAcquireItem     = 29
 )
 
 // How a lock is held.
@@ -142,6 +145,7 @@ const (
 	featureResumesHolds   = 1 << 13
 	featureAwaitsReclaims = 1 << 14
 	featureMapsAtOpen     = 1 << 15
+	featureRanksWaits     = 1 << 16
 )
 
 // The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key`
@@ -153,6 +157,7 @@ const (
 	flagOwnHold      = 1 << 3
 	flagWaitedBefore = 1 << 4
 	flagNamesInKey   = 1 << 5
+	flagAsksYield    = 1 << 6
 	flagMayPark      = 1 << 7
 )
 
@@ -162,8 +167,10 @@ const (
 	flagUsedInAdvance = 1 << 1
 	flagHeldNoMore    = 1 << 2
 	flagFailed        = 1 << 3
+	flagGivenUp       = 1 << 4
 	flagKnowsLanes    = 1 << 5
 	flagGrantAgain    = 1 << 6
+	flagCheckFailed   = 1 << 7
 )
 
 // The flags of a reclaim.
@@ -477,7 +484,7 @@ func decodeHoldRequest(in []byte) (r holdRequest) {
 
 // acquireRequest: Takes a lock.
 type acquireRequest struct {
-	standsBy           uint8
+	standing           uint8
 	permits            uint16
 	permitsMax         uint16
 	waitNs             uint64
@@ -485,7 +492,7 @@ type acquireRequest struct {
 }
 
 func (r acquireRequest) put(out []byte) {
-	out[11] = r.standsBy
+	out[11] = r.standing
 	le.PutUint16(out[12:], r.permits)
 	le.PutUint16(out[14:], r.permitsMax)
 	le.PutUint64(out[16:], r.waitNs)
@@ -493,7 +500,7 @@ func (r acquireRequest) put(out []byte) {
 }
 
 func decodeAcquireRequest(in []byte) (r acquireRequest) {
-	r.standsBy = in[11]
+	r.standing = in[11]
 	r.permits = le.Uint16(in[12:])
 	r.permitsMax = le.Uint16(in[14:])
 	r.waitNs = le.Uint64(in[16:])
@@ -546,6 +553,21 @@ func decodeAcquireGroupRequest(in []byte) (r acquireGroupRequest) {
 	r.lockCount = le.Uint16(in[12:])
 	r.waitNs = le.Uint64(in[16:])
 	r.predictedReleaseNs = int64(le.Uint64(in[24:]))
+	return r
+}
+
+// acquireItemRequest: Takes an item of the pool that `key` names. Its flags and its bytes from 16 on are those of an
+// exclusive acquire. The More records have one byte with its `standing`, and then an ItemRun for each run of items.
+type acquireItemRequest struct {
+	waitNs uint64
+}
+
+func (r acquireItemRequest) put(out []byte) {
+	le.PutUint64(out[16:], r.waitNs)
+}
+
+func decodeAcquireItemRequest(in []byte) (r acquireItemRequest) {
+	r.waitNs = le.Uint64(in[16:])
 	return r
 }
 
@@ -882,6 +904,23 @@ func decodeGrantReply(in []byte) (r grantReply) {
 	return r
 }
 
+// itemReply: `ok` to an acquire_item. A MovedGrantReply with a token has these two fields too.
+type itemReply struct {
+	item   uint16
+	suffix uint16
+}
+
+func (r itemReply) put(out []byte) {
+	le.PutUint16(out[40:], r.item)
+	le.PutUint16(out[42:], r.suffix)
+}
+
+func decodeItemReply(in []byte) (r itemReply) {
+	r.item = le.Uint16(in[40:])
+	r.suffix = le.Uint16(in[42:])
+	return r
+}
+
 // waitReply: `queued` or `not_ready`.
 type waitReply struct {
 	termNs         int64
@@ -1068,22 +1107,24 @@ func decodeCancelReply(in []byte) (r cancelReply) {
 // queryReply: `ok` to a query. The More records have a ClaimantRecord for as many holders and waiters as fit. For a
 // past change they have only the newest holder.
 type queryReply struct {
-	newestToken    uint64
-	leaseEndNs     int64
-	isSuspended    uint8
-	holders        uint32
-	waiters        uint32
-	previousChange uint64
-	valueSerial    uint64
-	keptUntilNs    int64
-	change         uint64
-	waitForecastUs uint32
+	newestToken      uint64
+	leaseEndNs       int64
+	isSuspended      uint8
+	hasHealthyWaiter uint8
+	holders          uint32
+	waiters          uint32
+	previousChange   uint64
+	valueSerial      uint64
+	keptUntilNs      int64
+	change           uint64
+	waitForecastUs   uint32
 }
 
 func (r queryReply) put(out []byte) {
 	le.PutUint64(out[8:], r.newestToken)
 	le.PutUint64(out[16:], uint64(r.leaseEndNs))
 	out[24] = r.isSuspended
+	out[25] = r.hasHealthyWaiter
 	le.PutUint32(out[32:], r.holders)
 	le.PutUint32(out[36:], r.waiters)
 	le.PutUint64(out[56:], r.previousChange)
@@ -1097,6 +1138,7 @@ func decodeQueryReply(in []byte) (r queryReply) {
 	r.newestToken = le.Uint64(in[8:])
 	r.leaseEndNs = int64(le.Uint64(in[16:]))
 	r.isSuspended = in[24]
+	r.hasHealthyWaiter = in[25]
 	r.holders = le.Uint32(in[32:])
 	r.waiters = le.Uint32(in[36:])
 	r.previousChange = le.Uint64(in[56:])
@@ -1291,6 +1333,25 @@ func decodeGroupName(in []byte) (r groupName) {
 	r.namespaceID = le.Uint16(in[0:])
 	r.mode = in[2]
 	r.keyLength = in[3]
+	return r
+}
+
+const itemRunBytes = 3
+
+// itemRun: Items whose names differ only by the number at their end. The name of the first follows.
+type itemRun struct {
+	nameLength uint8
+	followers  uint16
+}
+
+func (r itemRun) put(out []byte) {
+	out[0] = r.nameLength
+	le.PutUint16(out[1:], r.followers)
+}
+
+func decodeItemRun(in []byte) (r itemRun) {
+	r.nameLength = in[0]
+	r.followers = le.Uint16(in[1:])
 	return r
 }
 

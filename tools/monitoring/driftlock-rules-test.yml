@@ -216,6 +216,21 @@ tests:
               summary: backup (dump) does not release db
               description: "Waiters: 2. If the program hangs, end it. A longest hold (`--hold-max`) does that by itself."
 
+  - name: candidates wait through a failover, and then behind a kept lock
+    interval: 15s
+    input_series:
+      - series: 'driftlock_elections_leaderless{instance="a"}'
+        values: '0 1 1 0x8 1x12'
+    alert_rule_test:
+      - {eval_time: 2m, alertname: DriftlockNobodyLeads, exp_alerts: []}
+      - eval_time: 5m
+        alertname: DriftlockNobodyLeads
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: Candidates wait at a, and nobody leads
+              description: "`driftlock holders --waiting` names the lock, and shows what keeps it taken."
+
   - name: etcd is gone for good, and the nodes stop serving
     interval: 15s
     input_series:

@@ -236,6 +236,13 @@ groups:
           summary: "{{ $labels.client }} ({{ $labels.program }}) does not release {{ $labels.lock }}"
           description: >-
             Waiters: {{ $value }}. If the program hangs, end it. A longest hold (`--hold-max`) does that by itself.
+      - alert: DriftlockNobodyLeads
+        expr: driftlock_elections_leaderless > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Candidates wait at {{ $labels.instance }}, and nobody leads"
+          description: "`driftlock holders --waiting` names the lock, and shows what keeps it taken."
       - alert: DriftlockSessionsExpire
         expr: increase(driftlock_sessions_expired_total[5m]) > 5
         labels: {severity: warning}

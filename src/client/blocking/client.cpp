@@ -277,6 +277,9 @@ Result<LockAnswer> Client::lock(std::string_view key, const LockOptions& options
   operation.stands_by = options.stands_by;
   operation.hold_min_ns = options.hold_min_ns;
   operation.resizes = options.resizes;
+  const Status ranked =
+      set_rank(operation, options.priority, options.asks_to_yield, options.any_of);
+  if (!ranked.ok()) return ranked.error();
   Held held(mutex_);
   const Result<Completion> completion = acquire(held, operation, options.reentrant, options.stop);
   if (!completion.ok()) return completion.error();

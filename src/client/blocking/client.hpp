@@ -79,6 +79,9 @@ struct LockOptions {
   bool stands_by = false;       // as a candidate in an election: a long wait is no finding
   Nanoseconds hold_min_ns = 0;  // least time from the grant until the lock is free; see kept.hpp
   bool resizes = false;         // a semaphore that is in use with another size gets this one
+  std::uint8_t priority = 0;    // 0 to 100; a higher one is served first
+  bool asks_to_yield = false;   // holders of a lower priority are asked to step down
+  std::vector<std::string> any_of{};  // the key names a pool, and the lock is one of these items
 };
 
 // A lock held. Released when destroyed. Movable; not to be used by two threads at once, except for
@@ -93,6 +96,10 @@ class Lock {
   ~Lock();
 
   [[nodiscard]] const std::string& key() const;
+  // Empty unless the lock is an item of a pool.
+  [[nodiscard]] std::string_view item() const {
+    return ItemKey::parse(key()).value_or(ItemKey{}).item;
+  }
   // Rises with every grant: pass it to the resource, which refuses a lower one than it has seen.
   [[nodiscard]] std::uint64_t token() const { return token_; }
   [[nodiscard]] Nanoseconds lease_end_ns() const { return lease_end_ns_; }  // TAI, at the grant

@@ -36,7 +36,6 @@ struct Client::LeastHold {
         until_ns(
             saturating_add(client.local_ns(), acquire.wait_ns == kNever ? 0 : acquire.wait_ns)) {
     keep.op = wire::Op::kKeepFor;
-    keep.name = acquire.name;
     keep.keep_ns = std::exchange(acquire.hold_min_ns, 0);
     keep.patience_ns = client.patience_ns();
     keep.stands_by = acquire.wait_ns != 0 && acquire.wait_ns != kNever;
@@ -78,6 +77,7 @@ Result<client::Completion> Client::acquire_and_keep(Held& held, client::Operatio
   while (true) {
     Result<Completion> granted = acquire(held, asked.acquire, reentrant, stop);
     if (!is_done(granted)) return granted;
+    asked.keep.name = client::granted_name(asked.acquire, *granted);
     asked.keep.token = granted->reply.token;
     Result<Completion> kept = call(held, asked.keep, {});
     while (is_worth_repeating(*granted, kept) && goes_on()) kept = call(held, asked.keep, {});
@@ -103,6 +103,7 @@ client::OperationId Client::start_grant(const LeastHold& asked) {
     held.unlock();
     if (granted.ok()) granted->id = next.id;
     if (!is_done(granted)) return next.done(next.id, std::move(granted));
+    next.keep.name = client::granted_name(next.acquire, *granted);
     next.keep.token = granted->reply.token;
     start_keep(next, *granted);
   };

@@ -82,6 +82,7 @@ client::Standing Client::standing_of(client::LockView& view, Nanoseconds now_ns)
   const client::Standing standing = view.standing(now_ns);
   if (standing != kHeld || now_ns < view.steps_until_ns()) return standing;
   if (view.may_resume()) return kSuspended;
+  view.mark_end(wire::kGivenUp);
   view.mark_told();
   has_told_ = true;
   return kLost;

@@ -13,7 +13,8 @@ ThreadNumber this_thread_number() {
 
 std::optional<Completion> ThreadHolds::take_again(ThreadNumber thread, const LocalClock& clock,
                                                   const Operation& operation) {
-  if (operation.mode == wire::Mode::kSemaphore || tokens_.empty()) return std::nullopt;
+  if (operation.mode == wire::Mode::kSemaphore || tokens_.empty() || operation.is_for_item())
+    return std::nullopt;
   const auto token = tokens_.find({thread, operation.name});
   if (token == tokens_.end()) return std::nullopt;
   Hold& hold = holds_.at(token->second);
@@ -43,7 +44,9 @@ std::optional<Completion> ThreadHolds::take_again(ThreadNumber thread, const Loc
 }
 
 void ThreadHolds::add(ThreadNumber thread, const Operation& operation, const Completion& granted) {
-  if (operation.mode == wire::Mode::kSemaphore || granted.lock == nullptr) return;
+  if (operation.mode == wire::Mode::kSemaphore || granted.lock == nullptr ||
+      operation.is_for_item())
+    return;
   if (holds_.size() >= swept_at_) forget_lost();
   const Key key = {thread, operation.name};
   const std::uint64_t token = granted.reply.token;

@@ -13,7 +13,7 @@ void HoldLimits::take_grants(const Operation& operation, const Completion& answe
   }
   const Nanoseconds max_ns = std::min(operation.hold_max_ns > 0 ? operation.hold_max_ns : kNever,
                                       namespace_max_ns > 0 ? namespace_max_ns : kNever);
-  add(answer.lock, operation.name, answer.reply.token, max_ns, now_ns);
+  add(answer.lock, granted_name(operation, answer), answer.reply.token, max_ns, now_ns);
   for (std::size_t i = 0; i < answer.group.size(); ++i)
     add(answer.group[i].lock, operation.group[i].name, answer.group[i].token, max_ns, now_ns);
 }

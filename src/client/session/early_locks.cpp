@@ -88,7 +88,7 @@ std::optional<EarlyLocks::EarlyLock> EarlyLocks::take(const Operation& operation
   const NodeClock& clock = lease_.node_clock();
   const Nanoseconds round_trips_ns = 4 * (clock.round_trip_ns() + 4 * clock.deviation_ns());
   if (early.grant.token == 0 || operation.mode != wire::Mode::kExclusive || operation.take_over ||
-      now.local_ns + round_trips_ns + kMarginNs >= early.until_ns) {
+      operation.is_ranked() || now.local_ns + round_trips_ns + kMarginNs >= early.until_ns) {
     return std::nullopt;
   }
   return early;

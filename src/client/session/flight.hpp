@@ -85,6 +85,7 @@ struct PlainFlight {
 struct Flight : PlainFlight {
   std::vector<wire::More> more;       // the records that follow
   std::vector<GroupMember> group;     // acquire group
+  std::string items;                  // an acquire of an item: its ItemList, if `more` has records
   std::optional<wire::Reply> answer;  // kCrossed, kDivided: what it was answered
   std::vector<wire::Grant> grants;    // acquire group
   std::vector<std::uint8_t> page;     // what the further records of the answer say
@@ -103,6 +104,10 @@ struct Flight : PlainFlight {
     grants.clear();
     page.clear();
     moved_tokens.clear();
+  }
+  // Such a request is sent as an acquire_item, and counts as an acquire everywhere else.
+  [[nodiscard]] bool is_for_item() const {
+    return !more.empty() && record.op == wire::Op::kAcquire;
   }
   [[nodiscard]] bool asks_for(const LockName& name) const {
     if (record.op == wire::Op::kAcquire) return name_in(record) == name;

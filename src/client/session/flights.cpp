@@ -144,8 +144,11 @@ bool Flights::must_end_before(const Operation& operation, bool passes_release) c
                                                         may_change(operation.name));
   const bool after_releases = !passes_release && goes_first(wire::Op::kRelease, operation.op);
   const bool after_conversions = goes_first(wire::Op::kConvert, operation.op);
-  const auto is_same = [&name = operation.name](const Flight& flight) {
-    return flight.record.namespace_id == name.namespace_id && flight.record.key == name.bytes;
+  const auto is_same = [&](const Flight& flight) {
+    if (flight.record.namespace_id != operation.name.namespace_id) return false;
+    if (!operation.is_for_item()) return flight.record.key == operation.name.bytes;
+    const auto item = ItemKey::parse(as_text(flight.record.key_bytes()));
+    return item && item->pool == operation.name.text();
   };
   return (after_releases && any_in(releasing_, is_same)) ||
          (after_conversions && any_in(converting_, is_same));

@@ -208,7 +208,12 @@ void Locking::note_grants(const Flight& flight, const wire::Reply& reply, Comple
   // If the program was already told that no answer came, the library must release the grant.
   const bool unwanted = flight.asker == Asker::kNobody;
   std::shared_ptr<LockView> lock;
-  if (record.op == wire::Op::kAcquire) {
+  if (flight.is_for_item()) [[unlikely]] {
+    const wire::AcquireRequest item = record_of_item(flight, reply);
+    lock = held_.grant(item, {reply.token, reply.ticket}, lease_.view(), now, reply.map_version);
+    lock->set_name(name_in(item).text());
+    if (unwanted) release_unwanted(name_in(item), reply.token, 0, now);
+  } else if (record.op == wire::Op::kAcquire) {
     lock = held_.grant(wire::as<wire::AcquireRequest>(record), {reply.token, reply.ticket},
                        lease_.view(), now, reply.map_version);
     if (unwanted) release_unwanted(name_in(record), reply.token, 0, now);

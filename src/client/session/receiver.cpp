@@ -89,6 +89,7 @@ SessionFate Receiver::receive(const std::uint8_t* record, std::size_t records, O
                               bool is_outdated, const LocalTime& now) {
   auto reply = wire::load<wire::Reply>(record);
   if (reply.op == wire::Op::kMore) return kGoesOn;  // handled with the previous record
+  if (reply.op == wire::Op::kAcquireItem) reply.op = wire::Op::kAcquire;
   if (is_outdated && reply.op != wire::Op::kQuery) {
     const bool is_early_grant = reply.op == wire::Op::kAdvance && reply.slot == wire::kNoSlot;
     reply.lease_end_ns = is_early_grant ? 0 : std::min(reply.lease_end_ns, lease_.end_ns());
@@ -215,8 +216,10 @@ void Receiver::apply(Flight& flight, const wire::Reply& reply, const LocalTime& 
   const auto& moved = wire::as<wire::MovedGrantReply>(reply);
   if (op == wire::Op::kAcquire && reply.status == wire::Status::kWrongOwner && moved.owner == 0 &&
       moved.moved_token != 0) {
-    locking_.moves().abandon_hold(wire::as<wire::AcquireRequest>(flight.record), moved.moved_token,
-                                  false);
+    locking_.moves().abandon_hold(flight.is_for_item()
+                                      ? record_of_item(flight, reply)
+                                      : wire::as<wire::AcquireRequest>(flight.record),
+                                  moved.moved_token, false);
   }
   locking_.finish(flight, Verdict::kAnswered, reply, now);
 }

@@ -20,7 +20,7 @@ void fill_release(std::uint64_t token, const HeldLocks& held, wire::ReleaseReque
   }
   if (lock == nullptr || lock->view == nullptr) return;
   if (lock->view->is_overlong()) record.flags |= wire::kOverlong;
-  if (lock->view->has_failed()) record.flags |= wire::kFailed;
+  record.flags |= lock->view->end_flags();
 }
 
 void fill_page(const Operation& operation, wire::Request& record) {
@@ -92,8 +92,9 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
       acquire.permits = operation.permits;
       acquire.permits_max = operation.permits_max;
       acquire.wait_ns = static_cast<std::uint64_t>(operation.wait_ns);
-      acquire.stands_by = operation.stands_by ? 1 : 0;
+      acquire.standing = wire::standing_of(operation.priority, operation.stands_by);
       if (operation.take_over) acquire.flags = wire::kTakeOver;
+      if (operation.asks_to_yield) acquire.flags |= wire::kAsksYield;
       if (operation.resizes) acquire.flags |= wire::kResizes;
       break;
     }
@@ -126,13 +127,39 @@ bool fill_record(const Operation& operation, OperationId cancels, const HeldLock
   return true;
 }
 
-void fill_text(const std::string& text, Flight& flight) {
+namespace {
+
+// Returns how many bytes fit.
+std::size_t fill_bodies(const std::string& text, Flight& flight) {
   constexpr std::size_t kBody = sizeof(wire::More::body);
   const std::size_t bytes = std::min(text.size(), (wire::kOpsSentMax - 1) * kBody);
   flight.more.assign(std::max<std::size_t>((bytes + kBody - 1) / kBody, 1), wire::More{});
   for (std::size_t i = 0; i < bytes; ++i) {
     flight.more[i / kBody].body[i % kBody] = static_cast<std::uint8_t>(text[i]);
   }
+  return bytes;
+}
+
+}  // namespace
+
+void fill_items(const std::string& items, Flight& flight) {
+  flight.items = items;
+  fill_bodies(static_cast<char>(wire::as<wire::AcquireRequest>(flight.record).standing) + items,
+              flight);
+}
+
+wire::AcquireRequest record_of_item(const Flight& flight, const wire::Reply& reply) {
+  wire::AcquireRequest record = wire::as<wire::AcquireRequest>(flight.record);
+  const auto& granted = wire::as<wire::ItemReply>(reply);
+  const KeyText item = ItemList(flight.items).at(granted.item);
+  const KeyText key = ItemKey{as_text(record.key_bytes()), item.view(), granted.suffix}.text();
+  record.key_length = static_cast<std::uint8_t>(key.bytes().size());
+  std::ranges::copy(key.bytes(), record.key.begin());
+  return record;
+}
+
+void fill_text(const std::string& text, Flight& flight) {
+  const std::size_t bytes = fill_bodies(text, flight);
   wire::as<wire::ContinuedRequest>(flight.record).more_count =
       static_cast<std::uint8_t>(flight.more.size());
   if (flight.record.op == wire::Op::kDescribe) {
@@ -186,6 +213,12 @@ void store_salted(std::uint8_t* out, const Flight& flight) {
   constexpr std::size_t kTimeAt = 24;
   const wire::Request& record = flight.record;
   wire::store(out, record);
+  if (flight.is_for_item()) [[unlikely]] {
+    wire::AcquireItemRequest sent = wire::as<wire::AcquireItemRequest>(record);
+    sent.op = wire::Op::kAcquireItem;
+    sent.more_count = static_cast<std::uint8_t>(flight.more.size());
+    wire::store(out, sent);
+  }
   if (flight.salt == 0) return;
   if (record.op == wire::Op::kRenew || record.op == wire::Op::kAcquireGroup) {
     wire::store(out + kUnusedAt + 2, static_cast<std::uint16_t>(flight.salt));

@@ -21,6 +21,11 @@ namespace driftlock::client {
 // Puts a text into the records that follow the request.
 void fill_text(const std::string& text, Flight& flight);
 
+// Makes an acquire one for an item of the pool that it names.
+void fill_items(const std::string& items, Flight& flight);
+// The acquire of the item that such a flight was granted.
+[[nodiscard]] wire::AcquireRequest record_of_item(const Flight& flight, const wire::Reply& reply);
+
 // For the operations on kept locks, values and lists.
 void fill_text_request(const Operation& operation, Flight& flight);
 inline bool is_text_request(wire::Op op) {

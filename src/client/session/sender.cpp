@@ -136,6 +136,10 @@ bool Sender::assign(const Submission& asked, const Operation& operation,
   };
   if (operation.op == wire::Op::kAcquireGroup && !fill_group(operation.group, flight))
     return answer_here(wire::Status::kBadRequest);
+  if (operation.op == wire::Op::kAcquire && operation.is_ranked()) [[unlikely]] {
+    if (!session_.offers(wire::kRanksWaits)) return answer_here(wire::Status::kBadVersion);
+    if (operation.is_for_item()) fill_items(operation.text, flight);
+  }
   if (operation.op == wire::Op::kRelease && held_.release_here(operation))
     return answer_here(wire::Status::kOk);
   if (!wire::uses_slot(operation.op)) return place_beside(operation, flight, flights_);

@@ -15,8 +15,8 @@ constexpr std::size_t kFirstSlot = 1;  // every session has it
 // does not know yet. An open is readable, so it carries no name that the other session encrypted.
 bool may_go_with_open(const Operation& operation, const Pass& pass, const SessionOptions& options) {
   const bool is_secret = options.encrypt || (pass.features & wire::kEncrypts) != 0;
-  return operation.op == wire::Op::kAcquire && operation.waited_ns == 0 && !is_secret &&
-         options.reopen && pass.is_from_session;
+  return operation.op == wire::Op::kAcquire && operation.waited_ns == 0 && !operation.is_ranked() &&
+         !is_secret && options.reopen && pass.is_from_session;
 }
 
 }  // namespace

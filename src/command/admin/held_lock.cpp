@@ -20,8 +20,9 @@ void add_held(const SearchSettings& named, std::uint64_t token, const admin::Hol
       tokens.push_back(holder.token);
     }
     if (!holders.empty())
-      found.push_back({lock.namespace_id, named.key, lock.namespace_id == named.namespace_id,
-                       joined(holders, ", "), lock.namespace_name, tokens});
+      found.push_back({lock.namespace_id, ItemKey::parse(lock.key) ? lock.key : named.key,
+                       lock.namespace_id == named.namespace_id, joined(holders, ", "),
+                       lock.namespace_name, tokens});
   }
 }
 
@@ -39,9 +40,11 @@ int refuse_ambiguous(const SearchSettings& settings, const std::vector<HeldLockN
 
 }  // namespace
 
-Result<admin::Holders> ask_all_holders(const Settings& settings, const admin::LockSearch& search) {
+Result<admin::Holders> ask_all_holders(const Settings& settings, const admin::LockSearch& search,
+                                       bool with_queues) {
   constexpr int kLimitMax = 100'000;
   admin::HoldersQuestion question{search};
+  question.queues = with_queues;
   for (question.limit = 100; question.limit <= kLimitMax; question.limit *= 10) {
     Result<admin::Holders> answer = ask_admin(settings, question);
     if (!answer.ok() || !answer->truncated) return answer;

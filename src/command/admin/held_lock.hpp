@@ -32,7 +32,8 @@ struct FoundLock {
 
 // A `holders` question about one name, asked again with a higher limit until all holders fit.
 [[nodiscard]] Result<admin::Holders> ask_all_holders(const Settings& settings,
-                                                     const admin::LockSearch& search);
+                                                     const admin::LockSearch& search,
+                                                     bool with_queues = false);
 
 // Refuses a name that fits several held locks. `token`: of the holder meant; 0: all.
 [[nodiscard]] FoundLock find_held_lock(const SearchSettings& settings, std::uint64_t token,

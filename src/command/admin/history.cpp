@@ -103,6 +103,7 @@ class HistoryText {
     return heading(hold) + "\n  " +
            joined({is_run ? formatted("{} short holds", *hold.count) : "",
                    resumptions(hold.suspensions) + ending(hold), hold.mode,
+                   hold.priority == 0 ? "" : "priority " + std::to_string(hold.priority),
                    is_run ? formatted("tokens {} to {}", token, hold.last_token.value_or(0))
                           : "token " + token,
                    !hold.waited_us       ? "wait unknown"

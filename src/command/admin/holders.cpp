@@ -31,11 +31,16 @@ struct WatchSettings : Settings {
 
 using nlohmann::json;
 
+std::string priority_of(const admin::Claimant& claimant) {
+  return claimant.priority == 0 ? "" : "  priority " + std::to_string(claimant.priority);
+}
+
 void describe_holder(const admin::Holder& holder, std::string& lines) {
   using enum admin::KeptFor;
   lines += formatted("\n  {}  session {}  token {}  held {}{}", name_claimant(holder),
                      holder.session_id, holder.token, holder.may_be_older ? "at least " : "",
                      format_duration(holder.since_ms * kMillisecond));
+  lines += priority_of(holder);
   if (holder.kept_for == kSuspendedHolder) lines += "  suspended";
   if (holder.kept_for == kSuspendedHolder && holder.kept_until_ns == 0) return;
   if (holder.remaining_ms) {
@@ -58,7 +63,8 @@ void describe_claims(const admin::Lock& lock, std::string& lines) {
   if (!lock.queue) return;
   for (const admin::Waiter& waiter : *lock.queue) {
     lines += formatted("\n  waiting: {}  session {}  for {}", name_claimant(waiter),
-                       waiter.session_id, format_duration(waiter.waited_ms * kMillisecond));
+                       waiter.session_id, format_duration(waiter.waited_ms * kMillisecond)) +
+             priority_of(waiter);
   }
 }
 
@@ -77,7 +83,7 @@ Status check_own_filters(const HoldersSettings& settings) {
 bool filter_own(const HoldersSettings& settings, std::vector<OwnLock>& locks) {
   const std::string key = settings.key.empty() ? "" : client::LockName(0, settings.key).key();
   std::erase_if(locks, [&](const OwnLock& lock) {
-    const bool is_named = key.empty() || key_of_name(lock.key) == key ||
+    const bool is_named = key.empty() || is_meant_by(key_of_name(lock.key), key) ||
                           std::to_string(lock.namespace_id) + ":" + lock.key == settings.key;
     return !is_named || !lock.key.starts_with(settings.prefix) ||
            (settings.has_namespace && lock.namespace_id != settings.namespace_id);
@@ -305,7 +311,7 @@ int watch_command(const WatchSettings& settings, const Report& report) {
 void add_holders_command(CommandSyntax& parent) {
   CommandSyntax& line = parent.command("holders", "who holds what, from the admin socket");
   auto& own = line.runs_with(holders_command);
-  line.option("name", own.key, "one lock alone");
+  line.option("name", own.key, "one lock or pool alone");
   line.option("--prefix", own.prefix, "only locks whose names begin with this text");
   line.option("--limit", own.limit, "locks shown at most [100]")
       .between(1, 100'000)

@@ -10,6 +10,7 @@ command_admin_sources = files(
   'lock_names.cpp',
   'manage.cpp',
   'page_relay.cpp',
+  'switch_over.cpp',
   'take_back.cpp',
   'tenants.cpp',
   'top.cpp')

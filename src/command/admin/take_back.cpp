@@ -7,6 +7,7 @@
 
 #include "src/command/admin/holders.hpp"
 #include "src/command/admin/phrases.hpp"
+#include "src/command/admin/switch_over.hpp"
 #include "src/command/commands.hpp"
 
 namespace driftlock::cli {
@@ -18,6 +19,7 @@ constexpr std::chrono::seconds kOutagePatience{10};  // for a node that restarts
 struct TakeBackSettings : SearchSettings {
   std::uint64_t token = 0;  // of the holder meant; 0: all
   Nanoseconds grace_ns = kUsualGraceNs;
+  std::optional<std::string> candidate;
 };
 
 Result<admin::Holders> ask_about_holders(const Settings& settings, const HeldLockName& lock) {
@@ -46,6 +48,41 @@ std::vector<HoldLeft> holders_left(const HeldLockName& lock, const admin::Holder
   return left;
 }
 
+int take_from_holders(const TakeBackSettings& settings, const HeldLockName& lock,
+                      const Report& report) {
+  std::optional<admin::Claimant> chosen;
+  const auto choose = [&] { return choose_successor(settings, lock, *settings.candidate); };
+  if (settings.candidate) {
+    const Result<admin::Claimant> first = choose();
+    if (!first.ok())
+      return report.fail(
+          {lock.name() + " stays with its holder: " + first.error().message, first.error().code});
+    chosen = first.value();
+  }
+  if (!report.json()) report.note("taking " + lock.name() + " back from " + lock.holders);
+  const TakenBack taken = take_back(settings, lock, settings.grace_ns, report,
+                                    [&] { return !chosen || choose().ok(); });
+  if (taken.exit_code != kExitOk) return taken.exit_code;
+  if (!taken.kept.empty()) {
+    const char* const why = taken.has_stopped_any ? "'s holder has stopped, but it is a kept lock"
+                                                  : " is a kept lock, whose holder cannot be told";
+    return report.fail(kExitRefused, "kept",
+                       lock.name() + why + ": wait for its end, or use `driftlock force-release`");
+  }
+  LockReleased result{{}, lock.tokens.size(), lock.namespace_id, lock.key, lock.holders};
+  for (const std::uint64_t token : lock.tokens) result.tokens_text.push_back(std::to_string(token));
+  if (chosen) {
+    const Status handed = check_successor(settings, lock, *chosen);
+    if (!handed.ok())
+      return report.fail(
+          {"took " + lock.name() + " back, but " + handed.error().message, handed.error().code});
+    result.successor = name_claimant(*chosen);
+  }
+  report.answer(result, "took " + lock.name() + " back" +
+                            (chosen ? ", and gave it to " + result.successor : ""));
+  return kExitOk;
+}
+
 int take_back_command(const TakeBackSettings& settings, const Report& report) {
   if (settings.key.empty()) return report.fail(kExitUsage, "usage", "give a lock's name");
   if (const Status grace = check_grace(settings.grace_ns); !grace.ok())
@@ -62,19 +99,7 @@ int take_back_command(const TakeBackSettings& settings, const Report& report) {
                        "no holder of " + lock.name() + " is known" +
                            (settings.token == 0 ? "" : " by that token"));
   }
-  if (!report.json()) report.note("taking " + lock.name() + " back from " + lock.holders);
-  const TakenBack taken = take_back(settings, lock, settings.grace_ns, report);
-  if (taken.exit_code != kExitOk) return taken.exit_code;
-  if (!taken.kept.empty()) {
-    const char* const why = taken.has_stopped_any ? "'s holder has stopped, but it is a kept lock"
-                                                  : " is a kept lock, whose holder cannot be told";
-    return report.fail(kExitRefused, "kept",
-                       lock.name() + why + ": wait for its end, or use `driftlock force-release`");
-  }
-  LockReleased result{{}, lock.tokens.size(), lock.namespace_id, lock.key, lock.holders};
-  for (const std::uint64_t token : lock.tokens) result.tokens_text.push_back(std::to_string(token));
-  report.answer(result, "took " + lock.name() + " back");
-  return kExitOk;
+  return take_from_holders(settings, lock, report);
 }
 
 }  // namespace
@@ -104,11 +129,12 @@ Result<admin::Begun> order_take_back(const Settings& settings, const HeldLockNam
 // A node forgets the order if the hold moves to another node or session, so it is then given again.
 // While the answer is incomplete, a kept lock may have a holder that has not reclaimed it yet.
 TakenBack take_back(const Settings& settings, const HeldLockName& lock, Nanoseconds grace_ns,
-                    const Report& report) {
+                    const Report& report, const std::function<bool()>& after_move) {
   using Clock = std::chrono::steady_clock;
   std::map<std::uint64_t, decltype(HoldLeft::place)> ordered_at;  // by token
   TakenBack taken;
   auto answered_at = Clock::now();
+  auto settled_at = answered_at;
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
     const Result<admin::Holders> answer = ask_about_holders(settings, lock);
     if (!answer.ok() && Clock::now() < answered_at + kOutagePatience) continue;
@@ -122,8 +148,15 @@ TakenBack take_back(const Settings& settings, const HeldLockName& lock, Nanoseco
       for (const HoldLeft& hold : left) taken.kept.push_back(hold.token);
       return taken;
     }
+    if (std::ranges::all_of(
+            left, [&](const HoldLeft& hold) { return ordered_at[hold.token] == hold.place; }))
+      settled_at = answered_at;
     for (const HoldLeft& hold : left) {
       if (hold.is_only_kept || ordered_at[hold.token] == hold.place) continue;
+      // The queue is new too, and its waiters come back at their own pace.
+      const bool has_moved = ordered_at[hold.token] != decltype(hold.place)();
+      if (has_moved && after_move && !after_move() && Clock::now() < settled_at + kOutagePatience)
+        continue;
       const Result<admin::Begun> begun = order_take_back(settings, lock, hold.token, grace_ns);
       if (begun.ok()) ordered_at[hold.token] = hold.place;
       taken.has_stopped_any = taken.has_stopped_any || begun.ok();
@@ -138,6 +171,9 @@ void add_take_back_command(CommandSyntax& parent) {
   auto& own = line.runs_with(take_back_command);
   line.option("key", own.key, "the lock's name, or NAMESPACE:NAME as lists print it");
   add_grace_option(line, own.grace_ns);
+  line.callback(
+      "--to", [&own](const std::string& word) { own.candidate = word; },
+      "the waiter that gets it next: its --description, host, key, address, process or session");
   line.option("--token", own.token, "only from the holder with this token")
       .translated(
           [](const std::string& word) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "src/command/admin/admin_socket.hpp"
@@ -33,6 +34,7 @@ struct LockReleased : admin::Ordered {
   std::string key{};
   std::string held_by{};
   std::vector<std::string> tokens_text{};
+  std::string successor{};
 
   void fields(admin::Fields& f) {
     admin::Ordered::fields(f);
@@ -41,6 +43,7 @@ struct LockReleased : admin::Ordered {
     f("key", key, admin::kBytes);
     f("held_by", held_by);
     f("tokens_text", tokens_text, admin::kUnlessEmpty);
+    f("successor", successor, admin::kUnlessEmpty);
   }
 };
 
@@ -49,8 +52,10 @@ struct TakenBack {
   std::vector<std::uint64_t> kept{};  // the tokens that stay taken as kept locks
   bool has_stopped_any = false;
 };
-// Returns once each holder of the lock's tokens has released, or its lease is over.
+// Returns once each holder of the lock's tokens has released, or its lease is over. If a hold has
+// moved, the order is given again once after_move() is true.
 [[nodiscard]] TakenBack take_back(const Settings& settings, const HeldLockName& lock,
-                                  Nanoseconds grace_ns, const Report& report);
+                                  Nanoseconds grace_ns, const Report& report,
+                                  const std::function<bool()>& after_move = {});
 
 }  // namespace driftlock::cli

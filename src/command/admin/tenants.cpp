@@ -167,6 +167,9 @@ void add_right_options(CommandSyntax& line, KeySettings& own) {
   add("--locks-max", "locks_max", "locks held or waited for, at each lcore; 0: no limit");
   add("--sessions-max", "sessions_max", "sessions, likewise");
   add("--acquires-per-second-max", "acquires_per_second_max", "acquires a second, likewise");
+  add("--priority-max", "priority_max", "the highest priority of its waits [100]");
+  add("--ask-to-yield", "ask_to_yield", "whether its waits may ask holders to yield [true]")
+      .one_of({"true", "false"});
 }
 
 // `driftlock key` and `driftlock namespace` list, too.

@@ -55,28 +55,6 @@ Taken interrupted_by(const Signals::Arrived& signal) {
           !signal.by_process};
 }
 
-client::Operation acquire_of(const HoldSettings& settings) {
-  client::Operation operation;
-  operation.op = wire::Op::kAcquire;
-  operation.name_lock(settings.namespace_id, settings.key);
-  if (settings.shared) operation.mode = wire::Mode::kShared;
-  if (settings.permits_max > 0) {
-    operation.mode = wire::Mode::kSemaphore;
-    operation.permits = settings.permits;
-    operation.permits_max = settings.permits_max;
-  }
-  operation.wait_ns = settings.wait_ns;
-  // The grace between SIGTERM and SIGKILL comes after --hold-max.
-  operation.hold_max_ns =
-      settings.hold_max_ns == 0
-          ? 0
-          : saturating_add(settings.hold_max_ns, std::min(settings.grace_ns(), kNever / 2));
-  operation.stands_by = settings.lead;
-  operation.resizes = settings.resizes;
-  operation.patience_ns = client::patience_after(settings.wait_ns, settings.timeout_ns);
-  return operation;
-}
-
 // No signal is heard meanwhile, so a silent node gets little time.
 Result<LockClaims> claims_for_message(Client& client, const HoldSettings& settings) {
   client::Operation query;
@@ -114,10 +92,12 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
                              status == wire::Status::kNotReady;
   switch (status) {
     case wire::Status::kBusy:
-      taken.message = key + " is held by " + holder_of(client, settings);
+      taken.message = settings.any_of.empty() ? key + " is held by " + holder_of(client, settings)
+                                              : "no item of " + key + " is free";
       break;
     case wire::Status::kTimeout:
-      taken.message = key + " was not free in time";
+      taken.message = settings.any_of.empty() ? key + " was not free in time"
+                                              : "no item of " + key + " was free in time";
       if (const std::string who = holder_of(client, settings); who != "another")
         taken.message += ": it is held by " + who;
       break;
@@ -135,11 +115,13 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
       taken.message = "the node's tables are full";
       break;
     case wire::Status::kDenied:
-      taken.message = "this client may take no " +
-                      std::string(settings.shared ? "" : "exclusive ") + "locks in namespace " +
-                      std::to_string(settings.namespace_id) +
-                      "; `driftlock key list`, or its entry in auth.keys_file, says what it may";
+      taken.message =
+          "this client may take no " + std::string(settings.shared ? "" : "exclusive ") +
+          "locks in namespace " + std::to_string(settings.namespace_id) +
+          (settings.priority == 0 ? "" : ", or not with this --priority or --ask-to-yield") +
+          "; `driftlock key list`, or its entry in auth.keys_file, says what it may";
       break;
+    case wire::Status::kBadVersion:
     case wire::Status::kModeConflict:
     case wire::Status::kQuota:
       taken.message =
@@ -222,7 +204,7 @@ namespace {
 Taken with_terms(Client& client, Lock lock, const HoldSettings& settings) {
   const std::string key = printable(settings.key);
   if (!settings.value.empty()) {
-    const Result<wire::Reply> set = set_value(client, settings.key, lock.token(), settings.value);
+    const Result<wire::Reply> set = set_value(client, lock.key(), lock.token(), settings.value);
     if (!is_stored(set)) return not_stored(key + " cannot get its --value", set);
   }
   if (settings.hold_min_ns != 0) {
@@ -262,7 +244,7 @@ bool is_front_stopped(const HoldSettings& settings) {
 Taken take_once(Client& client, const HoldSettings& settings, Signals& signals,
                 const Report& report) {
   const bool is_enclosed = must_not_wait_for_enclosing_hold(client, settings);
-  client::Operation operation = acquire_of(settings);
+  client::Operation operation = settings.acquire().value();
   if (is_enclosed) operation.wait_ns = 0;
   const auto mailbox = std::make_shared<Mailbox>();
   const client::OperationId id = client.start(
@@ -399,7 +381,7 @@ int hold(Client& client, Lock& lock, const Report& report, Signals& signals) {
   return kExitOk;
 }
 
-int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& report) {
+int take_and_hold(HoldSettings settings, Signals& signals, const Report& report) {
   Connection connection = connect(settings, signals);
   if (!connection.client) {
     return report.fail(connection.exit_code, "no_session", connection.message);
@@ -412,6 +394,7 @@ int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& 
     if (taken.from_terminal) die_of(code - kExitSignal);
     return code;
   }
+  settings.key = taken.lock->key();  // of a pool, the item
   if (const Status alone = settings.detach ? check_only_hold_here(client, settings) : done();
       !alone.ok()) {
     static_cast<void>(client.unlock(*taken.lock));
@@ -420,9 +403,10 @@ int take_and_hold(const HoldSettings& settings, Signals& signals, const Report& 
   if (settings.as_lease) return leave_lease(client, *taken.lock, settings, report);
   if (settings.detach) return leave_kept(client, *taken.lock, settings, report);
   const Lock& lock = *taken.lock;
-  const nlohmann::json object{{"locked", settings.key},      {"namespace", settings.namespace_id},
-                              {"token", lock.token()},       {"lease_end_ns", lock.lease_end_ns()},
-                              {"term_ns", client.term_ns()}, {"detached", false}};
+  nlohmann::json object{{"locked", settings.key},      {"namespace", settings.namespace_id},
+                        {"token", lock.token()},       {"lease_end_ns", lock.lease_end_ns()},
+                        {"term_ns", client.term_ns()}, {"detached", false}};
+  if (!settings.any_of.empty()) object["item"] = lock.item();
   report.result(
       object, "locked " + printable(settings.key) + "  token " + std::to_string(lock.token()) +
                   "  lease until " + format_until(lock.remaining_ns()) +

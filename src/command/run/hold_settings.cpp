@@ -1,7 +1,10 @@
 #include "src/command/run/hold_settings.hpp"
 
 #include "hw/client/process_description.hpp"
+#include "src/base/printable.hpp"
+#include "src/base/text_lists.hpp"
 #include "src/client/blocking/kept.hpp"
+#include "src/command/signals.hpp"
 
 namespace driftlock::cli {
 
@@ -16,6 +19,28 @@ job::Terms HoldSettings::job_terms() const {
   return terms;
 }
 
+Result<client::Operation> HoldSettings::acquire() const {
+  client::Operation operation;
+  operation.op = wire::Op::kAcquire;
+  operation.name_lock(namespace_id, key);
+  if (shared) operation.mode = wire::Mode::kShared;
+  if (permits_max > 0) {
+    operation.mode = wire::Mode::kSemaphore;
+    operation.permits = permits;
+    operation.permits_max = permits_max;
+  }
+  operation.wait_ns = wait_ns;
+  // The grace between SIGTERM and SIGKILL comes after --hold-max.
+  operation.hold_max_ns =
+      hold_max_ns == 0 ? 0 : saturating_add(hold_max_ns, std::min(grace_ns(), kNever / 2));
+  operation.stands_by = lead;
+  operation.resizes = resizes;
+  operation.patience_ns = client::patience_after(wait_ns, timeout_ns);
+  const Status ranked = set_rank(operation, priority, asks_to_yield, any_of);
+  if (!ranked.ok()) return ranked.error();
+  return operation;
+}
+
 void add_lock_options(CommandSyntax& line, HoldSettings& own) {
   line.lock_name(own.key, "the lock's name, 1 to 1024 bytes");
   line.duration("--wait,-w", own.wait_ns, "how long to wait for the lock [forever]");
@@ -27,6 +52,11 @@ void add_lock_options(CommandSyntax& line, HoldSettings& own) {
   line.option("--permits", own.permits, "number of permits to take [1]");
   line.flag("--resize", own.resizes,
             "if the semaphore is in use with another size, give it this one");
+  line.option("--priority", own.priority, "a wait with a higher one is served first, 0 to 100 [0]");
+  line.flag("--ask-to-yield", own.asks_to_yield, "ask a holder of a lower priority to step down");
+  line.callback(
+      "--any-of", [&own](const std::string& list) { own.any_of = split(list, ','); },
+      "the name is a pool: take whichever of these items is free, such as 0,1,2,3");
   line.duration("--hold-min", own.hold_min_ns,
                 "keep the lock taken for at least this long after its grant, even if this program "
                 "ends or dies; 30d at most");
@@ -67,10 +97,70 @@ Status check_lock_options(const HoldSettings& settings) {
         "nothing renews a detached lock: say with --term how long the work may take at most, as in "
         "--term 1h"};
   }
+  if (const auto asked = settings.acquire(); !asked.ok()) return asked.error();
   ClientDescription description;
   description.text = settings.description;
   if (Status fits = check_description(description); !fits.ok()) return fits;
   return check_value(settings.value);
+}
+
+void add_job_options(CommandSyntax& line, HoldSettings& own) {
+  add_lock_options(line, own);
+  line.duration("--grace", own.asked_grace_ns,
+                "the time between SIGTERM and SIGKILL if driftlock ends the job [1s]");
+  line.duration("--hold-max", own.hold_max_ns,
+                "stop the command and release the lock after this time without `driftlock extend` "
+                "[no limit]");
+  line.option("--step-down", own.step_down_signal,
+              "the signal for a command that is asked to step down [run: none; "
+              "lead: stop it]")
+      .translated(signal_to_number, "SIGNAL");
+  const auto take_children = [&own](const std::string& word) {
+    using enum job::Children;
+    own.children = word == "wait" ? kWait : (word == "stop" ? kStop : kLeave);
+  };
+  line.callback("--children", take_children,
+                "processes that outlive the command: wait for them, stop them, or leave them "
+                "running without the lock [run: wait; lead: stop]")
+      .one_of({"wait", "stop", "leave"});
+  line.flag("--cut-off", own.cut_off,
+            "the kernel drops the command's packets once the lease is over, even if driftlock is "
+            "frozen; needs root");
+  line.flag("--allow-setuid", own.allows_setuid,
+            "let the command use sudo and the like even if driftlock cannot stop it then");
+  line.option("--conflict-exit-code,-E", own.busy_status,
+              "the exit status if another has the lock, or no item is free [124]")
+      .between(0, 255);
+  // arrange() takes these words out before the options are read.
+  line.option("command", own.command, "the command and its arguments");
+  line.suggest({"--"});
+}
+
+Status check_job_options(const HoldSettings& settings) {
+  if (Status checked = check_lock_options(settings); !checked.ok()) return checked;
+  if (settings.cut_off && settings.children == HoldSettings::Children::kLeave)
+    return Error{"--cut-off and --children leave exclude each other"};
+  if (settings.check_every_ns < 10 * kMillisecond || settings.check_every_ns > 3600 * kSecond)
+    return Error{"--check-every is 10ms to 1h"};
+  if (!settings.check.empty() && settings.step_down_signal == 0)
+    return Error{"--check and --step-down none exclude each other"};
+  if (!settings.command.empty()) return done();
+  return Error{std::string("what is to run while the lock is held? driftlock ") +
+               (settings.lead ? "lead " : "run ") + printable(settings.key) + " -- COMMAND"};
+}
+
+void add_lead_options(CommandSyntax& line, HoldSettings& own) {
+  line.option("--check", own.check,
+              "a shell command that tests the leader; if it keeps failing and a healthy candidate "
+              "waits, the leader steps down");
+  line.duration("--check-every", own.check_every_ns,
+                "the interval of --check; three intervals without a success count as failing [1s]");
+  line.duration("--check-start", own.check_start_ns,
+                "the time that a new leader gets for its first successful --check [30s]");
+  line.flag("--notify", own.notifies,
+            "tell systemd that this candidate is ready, for a unit with Type=notify");
+  line.option("--ready-file", own.ready_file,
+              "keep this empty file while this candidate is ready, for a readiness probe");
 }
 
 }  // namespace driftlock::cli

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "src/client/operation.hpp"
 #include "src/command/command_syntax.hpp"
 #include "src/job/job_terms.hpp"
 
@@ -20,6 +21,9 @@ struct HoldSettings : Settings {
   std::uint16_t permits_max = 0;  // a semaphore of that size
   std::uint16_t permits = 1;
   bool resizes = false;
+  std::uint16_t priority = 0;
+  bool asks_to_yield = false;
+  std::vector<std::string> any_of;  // `key` names a pool of these items
   Nanoseconds hold_min_ns = 0;
   std::string value;
   bool detach = false;
@@ -36,15 +40,28 @@ struct HoldSettings : Settings {
   std::optional<Children> children;
   bool cut_off = false;        // the kernel drops the job's packets once the lease is over
   bool allows_setuid = false;  // even if this process could then not kill the job
+  std::optional<int> busy_status;
+
+  // For `lead`.
+  std::string check;  // a line for the shell
+  Nanoseconds check_every_ns = kSecond;
+  Nanoseconds check_start_ns = 30 * kSecond;
+  bool notifies = false;
+  std::string ready_file;
 
   [[nodiscard]] Nanoseconds grace_ns() const {
     return asked_grace_ns < 0 ? kSecond : asked_grace_ns;
   }
   // Without what the node decides: the term and the longest hold.
   [[nodiscard]] job::Terms job_terms() const;
+  [[nodiscard]] Result<client::Operation> acquire() const;
 };
 
 void add_lock_options(CommandSyntax& line, HoldSettings& own);
 [[nodiscard]] Status check_lock_options(const HoldSettings& settings);
+// Those of `run` and `lead`, which include the former.
+void add_job_options(CommandSyntax& line, HoldSettings& own);
+[[nodiscard]] Status check_job_options(const HoldSettings& settings);
+void add_lead_options(CommandSyntax& line, HoldSettings& own);
 
 }  // namespace driftlock::cli

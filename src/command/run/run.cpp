@@ -25,6 +25,7 @@
 #include "src/command/run/enclosing.hpp"
 #include "src/command/run/hold.hpp"
 #include "src/command/run/process_tree.hpp"
+#include "src/command/run/readiness.hpp"
 #include "src/command/run/supervisor.hpp"
 
 namespace driftlock::cli {
@@ -41,6 +42,8 @@ struct Front {
   int all_gone = -1;  // for the agent: readable once the keeper and the whole command have ended
   Watchdog* watchdog = nullptr;
   Extensions* extensions = nullptr;
+  const LeaderCheck* check = nullptr;
+  const Readiness* readiness = nullptr;
 };
 
 // An eventfd that the front sets. But as process 1 the front outlives all others, even if it is
@@ -101,8 +104,8 @@ std::string describe_failure(int status) {
 }
 
 // Scripts take kExitRunRefused for "another has the lock", so no other refusal may give it.
-int run_code(const Taken& taken) {
-  if (taken.is_held_by_another) return kExitRunRefused;
+int run_code(const Taken& taken, const HoldSettings& settings) {
+  if (taken.is_held_by_another) return settings.busy_status.value_or(kExitRunRefused);
   return taken.exit_code >= kExitSignal ? taken.exit_code : kExitRunFailed;
 }
 
@@ -131,18 +134,32 @@ std::string describe_loss(job::Cause cause, const std::string& key) {
 
 // The history and the user learn why the hold ends. An error of a plain job is an ordinary result.
 void release_after_job(Client& client, Lock& lock, const HoldSettings& settings,
-                       const job::JobOutcome& outcome, int status, const Report& report) {
+                       const Supervisor& supervisor, int status, const Report& report) {
+  const job::JobOutcome& outcome = supervisor.outcome();
   const bool was_stopped = outcome.stepped_down || outcome.interrupted_by != 0;
   if (outcome.was_orphaned) {
-    lock.view()->mark_failed();
+    lock.view()->mark_end(wire::kFailed);
   } else if (is_failure(status) && !was_stopped && (settings.lead || WIFSIGNALED(status))) {
-    lock.view()->mark_failed();
+    lock.view()->mark_end(wire::kFailed);
     if (settings.lead) report.note("no longer leads: " + describe_failure(status));
   }
-  const std::string cause = outcome.stepped_down ? cause_of_step_down(lock) : "";
+  if (outcome.stepped_down && supervisor.has_failed_check())
+    lock.view()->mark_end(wire::kCheckFailed);
+  const std::string cause = outcome.stepped_down ? supervisor.cause_of_step_down() : "";
   const Result<wire::Status> answer = client.unlock(lock);
   if (!answer.ok()) report.note(answer.error().message);
   if (answer.ok() && outcome.stepped_down) report_step_down(client, settings, cause, report);
+}
+
+void report_start(const HoldSettings& settings, const Lock& lock, pid_t child,
+                  const Report& report) {
+  nlohmann::json started{{"locked", settings.key},
+                         {"namespace", settings.namespace_id},
+                         {"token", lock.token()},
+                         {"lease_end_ns", lock.lease_end_ns()},
+                         {"pid", child}};
+  if (!settings.any_of.empty()) started["item"] = lock.item();
+  report.result(started, "");
 }
 
 int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettings& settings,
@@ -150,6 +167,7 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
                   const Report& report) {
   setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
+  if (!settings.any_of.empty()) setenv("DRIFTLOCK_ITEM", std::string(lock.item()).c_str(), 1);
   note_enclosing_hold(settings, lock.token());
   front.extensions->offer();
   Supervisor supervisor(settings, terms, front.pid, client, lock, *front.watchdog, report);
@@ -171,15 +189,9 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   setpgid(child, front.group);  // here too: whichever of the two is first
   raise_priority(keeper);
   agent.follow(child);
-  if (report.json()) {
-    report.result({{"locked", settings.key},
-                   {"namespace", settings.namespace_id},
-                   {"token", lock.token()},
-                   {"lease_end_ns", lock.lease_end_ns()},
-                   {"pid", child}},
-                  "");
-  }
-  const int status = supervisor.watch(child, signals, *front.extensions);
+  front.check->begin_checks();
+  if (report.json()) report_start(settings, lock, child, report);
+  const int status = supervisor.watch(child, signals, *front.extensions, *front.check);
   client.end_work(work);
   const job::JobOutcome& outcome = supervisor.outcome();
   if (is_failure(status) && !outcome.stepped_down && outcome.lost != job::Cause::kTakenBack)
@@ -189,13 +201,14 @@ int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettin
   if (is_lost || outcome.was_orphaned)
     wait_out_lock_delay(client, lock, settings.lock_delay_ns, signals);
   if (is_lost || !lock.valid()) {
+    lock.view()->mark_end(wire::kGivenUp);
     if (lock.valid()) static_cast<void>(client.unlock(lock));
     stand_again(front);
     return report.fail(
         kExitRunLost, "lost",
         describe_loss(outcome.lost, printable(settings.key)) + "; the command was stopped");
   }
-  release_after_job(client, lock, settings, outcome, status, report);
+  release_after_job(client, lock, settings, supervisor, status, report);
   if (settings.lead && outcome.stepped_down) {
     stand_again(front);
     return kExitRunLost;
@@ -224,11 +237,12 @@ int keep(HoldSettings settings, const Front& front, bool persists, Signals& sign
     if (persists && connection.exit_code == kExitUnreachable) stand_again(front);
     return report.fail(kExitRunFailed, "no_session", connection.message);
   }
+  front.readiness->announce();
   const job::Terms terms = plan_job(*connection.client, settings, report);
   Taken taken = take(*connection.client, settings, signals, report, connection.began_ns);
   if (!taken.lock && persists && (taken.may_pass || taken.exit_code == kExitUnreachable))
     stand_again(front);
-  if (!taken.lock) return report.fail(run_code(taken), taken.reason, taken.message);
+  if (!taken.lock) return report.fail(run_code(taken, settings), taken.reason, taken.message);
   return run_with_lock(*connection.client, *agent, *taken.lock, settings, terms, front, signals,
                        report);
 }
@@ -265,6 +279,7 @@ int stand_in_front(const Front& front, pid_t keeper, Signals& signals, const Rep
       return report.fail(kExitRunFailed, "killed",
                          "the process that kept the lock was killed; the command was stopped");
     }
+    front.readiness->publish(report);
     const auto signal = signals.wait(front.watchdog->check(keeper), front.watchdog->descriptor());
     if (!signal || signal->number == SIGCHLD) continue;
     told_to_end |= ends_program(signal->number);
@@ -287,20 +302,21 @@ struct Round {
   bool again = false;
 };
 
-Round run_once(const HoldSettings& settings, bool persists, Signals& signals,
-               const Report& report) {
+Round run_once(const HoldSettings& settings, bool persists, const Readiness& readiness,
+               Signals& signals, const Report& report) {
   std::array<int, 2> life{};
   std::array<int, 2> again{};
   const Descriptor all_gone = make_all_gone();
-  if (!all_gone.is_open() || pipe2(life.data(), O_CLOEXEC) != 0 ||
+  LeaderCheck check(settings);
+  if (!all_gone.is_open() || !check.is_usable() || pipe2(life.data(), O_CLOEXEC) != 0 ||
       pipe2(again.data(), O_CLOEXEC | O_NONBLOCK) != 0) {
     return {report.fail(kExitRunFailed, "pipe", std::strerror(errno))};
   }
   const Result<std::unique_ptr<Watchdog>> watchdog = Watchdog::make(settings);
   if (!watchdog.ok()) return {report.fail(kExitRunFailed, "unguarded", watchdog.error().message)};
   Extensions extensions;
-  const Front front{getpid(),       command_group(), life[0],    again[1],
-                    all_gone.get(), watchdog->get(), &extensions};
+  const Front front{getpid(),        command_group(), life[0], again[1],  all_gone.get(),
+                    watchdog->get(), &extensions,     &check,  &readiness};
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t keeper = fork();
   if (keeper < 0) return {report.fail(kExitRunFailed, "fork", std::strerror(errno))};
@@ -312,6 +328,7 @@ Round run_once(const HoldSettings& settings, bool persists, Signals& signals,
     std::exit(code);
   }
   close(life[0]);
+  check.start(keeper, signals);
   front.watchdog->start_guard();
   bool told_to_end = false;
   const int code = stand_in_front(front, keeper, signals, report, told_to_end);
@@ -319,44 +336,6 @@ Round run_once(const HoldSettings& settings, bool persists, Signals& signals,
   const bool asked_again = read(again[0], &byte, 1) == 1;
   for (const int each : {life[1], again[0], again[1]}) close(each);
   return {code, asked_again && !told_to_end};
-}
-
-void add_job_options(CommandSyntax& line, HoldSettings& own) {
-  add_lock_options(line, own);
-  line.duration("--grace", own.asked_grace_ns,
-                "the time between SIGTERM and SIGKILL if driftlock ends the job [1s]");
-  line.duration("--hold-max", own.hold_max_ns,
-                "stop the command and release the lock after this time without `driftlock extend` "
-                "[no limit]");
-  line.option("--step-down", own.step_down_signal,
-              "the signal for a command that seems about to fail while another waits [run: none; "
-              "lead: stop it]")
-      .translated(signal_to_number, "SIGNAL");
-  const auto take_children = [&own](const std::string& word) {
-    using enum job::Children;
-    own.children = word == "wait" ? kWait : (word == "stop" ? kStop : kLeave);
-  };
-  line.callback("--children", take_children,
-                "processes that outlive the command: wait for them, stop them, or leave them "
-                "running without the lock [run: wait; lead: stop]")
-      .one_of({"wait", "stop", "leave"});
-  line.flag("--cut-off", own.cut_off,
-            "the kernel drops the command's packets once the lease is over, even if driftlock is "
-            "frozen; needs root");
-  line.flag("--allow-setuid", own.allows_setuid,
-            "let the command use sudo and the like even if driftlock cannot stop it then");
-  // arrange() takes these words out before the options are read.
-  line.option("command", own.command, "the command and its arguments");
-  line.suggest({"--"});
-}
-
-Status check_job_options(const HoldSettings& settings) {
-  if (Status checked = check_lock_options(settings); !checked.ok()) return checked;
-  if (settings.cut_off && settings.children == HoldSettings::Children::kLeave)
-    return Error{"--cut-off and --children leave exclude each other"};
-  if (!settings.command.empty()) return done();
-  return Error{std::string("what is to run while the lock is held? driftlock ") +
-               (settings.lead ? "lead " : "run ") + printable(settings.key) + " -- COMMAND"};
 }
 
 }  // namespace
@@ -368,9 +347,11 @@ int run_command(const HoldSettings& settings, const Report& report) {
   if (const Status checked = check_no_enclosing_freezer(); !checked.ok())
     return report.fail(kExitRunFailed, "enclosed", checked.error().message);
   Signals signals(true);
+  const Readiness readiness(settings);
   for (bool persists = settings.wait_ns == kNever;; persists = true) {
-    const Round round = run_once(settings, persists, signals, report);
+    const Round round = run_once(settings, persists, readiness, signals, report);
     if (!settings.lead || !round.again) return round.code;
+    if (round.code != kExitRunLost) readiness.withdraw();
     report.note(round.code == kExitRunLost ? "no longer leads; waits for the lock again"
                                            : "trying again");
     const auto signal =
@@ -391,6 +372,7 @@ void add_lead_command(CommandSyntax& parent) {
   auto& own = line.runs_with(run_command);
   own.lead = true;
   add_job_options(line, own);
+  add_lead_options(line, own);
 }
 
 }  // namespace driftlock::cli

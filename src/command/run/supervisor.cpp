@@ -83,12 +83,14 @@ Supervisor::Supervisor(const HoldSettings& settings, const job::Terms& terms, pi
       report_(report),
       control_(control_for(terms, settings, lock, *this)) {}
 
-int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions) {
+int Supervisor::watch(pid_t child, Signals& signals, Extensions& extensions,
+                      const LeaderCheck& check) {
   child_ = child;
   group_ = getpgid(child);
   for (;;) {
     reap();
     if (extensions.take()) control_.extend_hold();
+    if (check.take_failure()) step_down_if_another_waits(signals);
     const Duration wait = control_.step();
     if (control_.phase() == job::JobPhase::kOver) break;
     const UpInstant due = now() + wait;
@@ -122,17 +124,31 @@ void Supervisor::reap() {
   if (watchdog_.has_front_killed()) control_.front_killed_job();
 }
 
+void Supervisor::step_down_if_another_waits(Signals& signals) {
+  client::Operation query;
+  query.op = wire::Op::kQuery;
+  query.name_lock(client_.namespace_id(), lock_.key());
+  query.patience_ns = kSecond;
+  client_.start(query, [verdict = has_failed_check_, &signals](
+                           client::OperationId, const Result<client::Completion>& answer) {
+    if (!answer.ok() || wire::as<wire::QueryReply>(answer->reply).has_healthy_waiter == 0) return;
+    *verdict = true;
+    signals.wake();
+  });
+}
+
 job::Lease Supervisor::lease() const {
   return {.left = Duration(lock_.remaining_ns()),
           .is_safe = lock_.state() == client::HolderState::kSafe,
           .is_lost = lock_.standing() == client::Standing::kLost,
-          .should_step_down = lock_.should_step_down(),
+          .should_step_down = lock_.should_step_down() || has_failed_check(),
           .is_taken_back = lock_.view()->is_taken_back()};
 }
 
 bool Supervisor::has_waiters() {
   const Result<wire::Reply> state = client_.query(lock_.key());
-  return state.ok() && state->waiters != 0;
+  return state.ok() &&
+         (state->waiters != 0 || wire::as<wire::QueryReply>(state.value()).has_healthy_waiter != 0);
 }
 
 bool Supervisor::has_processes() const {
@@ -165,8 +181,9 @@ void Supervisor::tell(job::Notice notice) {
   if (stderr_has_room()) report_.note(words_for(notice));
 }
 
-std::string cause_of_step_down(const Lock& lock) {
-  const std::string& cause = lock.view()->step_down_cause();
+std::string Supervisor::cause_of_step_down() const {
+  if (has_failed_check()) return "keeps failing its check";
+  const std::string& cause = lock_.view()->step_down_cause();
   return cause.empty() ? "seems about to fail" : printable(cause);
 }
 
@@ -179,7 +196,7 @@ std::string Supervisor::words_for(job::Notice notice) const {
       return "the command has ended; " + key +
              " stays held until its background processes end (see --children)";
     case job::Notice::kStepsDown:
-      return "the command " + cause_of_step_down(lock_) + ", and another waits for " + key +
+      return "the command " + cause_of_step_down() + ", and another waits for " + key +
              ": stepping down";
     case job::Notice::kSuspended:
       return "suspended " + key + ": renewals are not answered, so the command is frozen";

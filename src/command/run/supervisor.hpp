@@ -5,11 +5,14 @@
 
 #include <sys/types.h>
 
+#include <atomic>
+#include <memory>
 #include <string>
 
 #include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
 #include "src/command/run/extension.hpp"
+#include "src/command/run/leader_check.hpp"
 #include "src/command/run/watchdog.hpp"
 #include "src/command/signals.hpp"
 #include "src/job/job_control.hpp"
@@ -20,9 +23,6 @@ namespace driftlock::cli {
 [[nodiscard]] job::Terms plan_job(Client& client, const HoldSettings& settings,
                                   const Report& report);
 
-// "runs out of memory in ...". Requires that the node has asked the lock's holder to step down.
-[[nodiscard]] std::string cause_of_step_down(const Lock& lock);
-
 class Supervisor final : private job::JobHost {
  public:
   // Takes the longest hold over from the library, which would release the lock at that time whether
@@ -32,7 +32,10 @@ class Supervisor final : private job::JobHost {
 
   [[nodiscard]] job::Deadlines deadlines() const { return control_.deadlines(); }
   // Until the job is over. Returns the wait status of `child`, the command.
-  int watch(pid_t child, Signals& signals, Extensions& extensions);
+  int watch(pid_t child, Signals& signals, Extensions& extensions, const LeaderCheck& check);
+  [[nodiscard]] bool has_failed_check() const { return *has_failed_check_; }
+  // "runs out of memory in ...". Requires that the job steps down.
+  [[nodiscard]] std::string cause_of_step_down() const;
   [[nodiscard]] const job::JobOutcome& outcome() const { return control_.outcome(); }
 
  private:
@@ -54,6 +57,7 @@ class Supervisor final : private job::JobHost {
   void tell(job::Notice notice) override;
 
   void reap();
+  void step_down_if_another_waits(Signals& signals);
   [[nodiscard]] std::string words_for(job::Notice notice) const;
 
   const pid_t front_;
@@ -67,6 +71,9 @@ class Supervisor final : private job::JobHost {
   pid_t group_ = 0;  // the command's process group
   int status_ = 0;
   UpInstant suspended_at_;
+  // And a healthy candidate waits. writer: the client's thread.
+  const std::shared_ptr<std::atomic<bool>> has_failed_check_ =
+      std::make_shared<std::atomic<bool>>();
   job::JobControl control_;
 };
 

@@ -55,14 +55,14 @@ class SipState {
 
 // Uses the first half of the key.
 inline std::uint64_t make_ticket(const SecretKey& key, std::uint64_t client_id,
-                                 std::uint64_t key_hash, std::uint64_t token,
-                                 std::uint16_t permits) {
+                                 std::uint64_t key_hash, std::uint64_t token, std::uint16_t permits,
+                                 std::uint8_t priority = 0) {
   constexpr std::uint64_t kBytes = 4 * sizeof(std::uint64_t);  // of the message
   SipState state(key.words[0], key.words[1]);
   state.add(client_id);
   state.add(key_hash);
   state.add(token);
-  state.add(permits);
+  state.add(std::uint64_t{priority} << 16U | permits);
   state.add(kBytes << 56);
   return state.finish();
 }

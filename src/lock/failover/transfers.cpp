@@ -135,7 +135,7 @@ void Transfers::forget_answer(std::span<RequestSlot> slots, std::uint64_t token)
       continue;
     }
     if (slot.status != Status::kOk) continue;
-    const bool acquires = slot.op == wire::Op::kAcquire;
+    const bool acquires = wire::acquires_one(slot.op);
     const bool grants = acquires || slot.op == wire::Op::kConvert || slot.op == wire::Op::kReclaim;
     const bool names_it =
         grants && (slot.granted.token == token || claims_.holds.held_under(slot) == token);
@@ -143,7 +143,7 @@ void Transfers::forget_answer(std::span<RequestSlot> slots, std::uint64_t token)
     if (!names_it && !reclaims_many) continue;
     slot.status = Status::kWrongOwner;
     slot.elsewhere = {0, acquires ? claims_.holds.held_under(slot) : 0};
-    slot.reissued_low = kNil;
+    if (slot.op != wire::Op::kAcquireItem) slot.reissued_low = kNil;
   }
 }
 

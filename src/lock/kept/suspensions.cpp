@@ -79,7 +79,7 @@ bool Suspensions::record(UnrecordedHold& fresh, const ClockReading& now) {
 void Suspensions::check(KeptHold& hold, const ClockReading& now) {
   Suspension& state = hold.suspension;
   const std::uint32_t lock = ledger_.locks.lock_of(hold.claim);
-  const bool is_asked_for = state.was_tried || ledger_.locks.has_waiters(lock);
+  const bool is_asked_for = state.was_tried || ledger_.locks.has_waiters(ledger_.queue_of(lock));
   ledger_.kept.set_due(hold, now.tai.earliest + (is_asked_for ? kCheckWantedNs : kCheckUnwantedNs));
   const Nanoseconds now_ns = steady(now.tai.middle());
   const wire::Status granting = authority_.ownership.may_grant(now, lock);
@@ -111,7 +111,7 @@ bool Suspensions::has_living_waiter(KeptHold& hold, const ClockReading& now) {
   Suspension& state = hold.suspension;
   const bool asks = is_due(state.asked_ns, kAskWaitersNs, now) && !out_.pushes.crowded();
   if (asks) state.asked_ns = now.tai.latest;
-  std::uint32_t waiter = locks.first_waiter(locks.lock_of(hold.claim));
+  std::uint32_t waiter = locks.first_waiter(ledger_.queue_of(locks.lock_of(hold.claim)));
   for (std::uint32_t left = kWaitersAsked; waiter != kNil && left > 0; --left) {
     const std::uint32_t session = locks.claim(waiter).session;
     // The answers also show that the network works, so that no further silence is counted.
@@ -126,9 +126,10 @@ bool Suspensions::has_living_waiter(KeptHold& hold, const ClockReading& now) {
 // Whether the first waiter lacks permits even after the holds that yield already.
 bool Suspensions::is_needed(std::uint32_t lock) const {
   const LockTable& locks = ledger_.locks;
-  if (!locks.has_waiters(lock)) return false;
-  int lacking = locks.lock(lock).permits_used + locks.claim(locks.first_waiter(lock)).permits -
-                locks.lock(lock).permits_max;
+  const std::uint32_t first = locks.first_waiter(ledger_.queue_of(lock));
+  if (first == kNil) return false;
+  int lacking =
+      locks.lock(lock).permits_used + locks.claim(first).permits - locks.lock(lock).permits_max;
   ledger_.visit_suspended(lock, [&](const KeptHold& each) {
     if (each.suspension.yield_version != 0) lacking -= each.stored.permits;
   });

@@ -40,6 +40,15 @@ PermitsWanted permits_of(wire::Mode mode, std::uint16_t permits, std::uint16_t p
   return {};
 }
 
+[[gnu::noinline]] Status LockOperations::may_rank(std::uint32_t session,
+                                                  const wire::AcquireRequest& request) const {
+  if (wire::priority_of(request) > wire::kPriorityMax) return Status::kBadRequest;
+  const RankRights& rights = ledger_.keyring.ranks(ledger_.sessions.at(session).client_id);
+  const bool may = wire::priority_of(request) <= rights.priority_max &&
+                   (rights.may_ask_to_yield || (request.flags & wire::kAsksYield) == 0);
+  return may ? Status::kOk : Status::kDenied;
+}
+
 // Quotas, and the policy of the lock's namespace.
 Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
   const std::uint32_t session = asked.session;
@@ -68,6 +77,10 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
   if ((request.flags & wire::kTakeOver) != 0 && !ledger_.namespaces.fence(request.namespace_id)) {
     slot.status = Status::kDenied;
     return;
+  }
+  if (wire::priority_of(request) != 0) [[unlikely]] {
+    slot.status = may_rank(session, request);
+    if (slot.status != Status::kOk) return;
   }
   const LockKey name = lock_named_by(request);
   const Asked asked{session,
@@ -143,7 +156,7 @@ void LockOperations::claim_lock(const Asked& asked, const PermitsWanted& permits
   const LockTable& locks = ledger_.locks;
   const std::uint32_t lock = locks.find(key_hash, name);
   const std::uint16_t before = lock == kNil ? size : locks.lock(lock).permits_max;
-  if (lock == kNil || before == kRwPermits || size == kRwPermits) return;
+  if (lock == kNil || before == kRwPermits || size == kRwPermits || before == kPoolPermits) return;
   kept_.store_size(name, size, before, now);
   if (before == size) return ledger_.resize(lock, size);
   queues_.resize(lock, size, now);
@@ -155,6 +168,7 @@ void LockOperations::take_again(std::uint32_t held, const Asked& asked, RequestS
   Claim& holder = ledger_.locks.claim(held);
   if (holder.granted_early()) {
     const std::uint32_t lock = ledger_.locks.lock_of(held);
+    ledger_.set_priority(held, wire::priority_of(asked.request));
     claims_.early.cross(held, now);
     holder.predicted_release_us = predicted_release_of(asked.request);
     if (asked.wanted != kRwPermits) {
@@ -197,6 +211,7 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
       slot.status = Status::kFull;
       return;
     }
+    ledger_.set_priority(claim, wire::priority_of(asked.request));
     const bool has_waited = (asked.request.flags & wire::kWaitedBefore) != 0;
     ledger_.begin_use(claim, HoldStep::kGranted,
                       has_waited ? waited_before_us(waiting_since(asked.request), now) : 0);
@@ -241,14 +256,20 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
                          .request_slot = asked.request.slot,
                          .wait_ns = wait_ns,
                          .predicted_release_us = predicted_release_of(asked.request),
-                         .since_ns = waited ? waiting_since(asked.request) : kNever},
+                         .since_ns = waited ? waiting_since(asked.request) : kNever,
+                         .priority = wire::priority_of(asked.request),
+                         .is_candidate = wire::stands_by(asked.request),
+                         .is_try = tries},
                         now);
   if (claim == kNil) {
     slot.status = Status::kFull;
     return;
   }
   out_.events.add_queued(asked.key_hash, asked.session, now);
-  if (asked.request.stands_by != 0)
+  if (asked.wish != nullptr) claims_.pools.begin_wait(claim, *asked.wish);
+  if ((asked.request.flags & wire::kAsksYield) != 0 && !tries && ledger_.priority_of(claim) != 0)
+    claims_.yields.begin(claim, ClockNow(now));
+  if (wire::stands_by(asked.request))
     ledger_.sessions.origin(ledger_.sessions.at(asked.session)).stands_by = true;
   if (parks) return claims_.waits.answer_parked(claim, slot);
   slot.begin_wait(claim, asked.size);
@@ -261,8 +282,12 @@ void LockOperations::wait(std::uint32_t lock, const Asked& asked, RequestSlot& s
       asked.session, wire::as<wire::ParkedAcquireRequest>(asked.request).place);
   if (claim == kNil) return false;
   const std::uint32_t lock = ledger_.locks.lock_of(claim);
-  if (ledger_.locks.find(asked.key_hash, lock_named_by(asked.request)) != lock ||
-      ledger_.locks.claim(claim).permits != asked.wanted) {
+  const KeyText key = ledger_.key_of(lock);
+  const auto item = slot.op == wire::Op::kAcquireItem ? ItemKey::parse(key.view()) : std::nullopt;
+  const bool is_its_lock =
+      ledger_.locks.find(asked.key_hash, lock_named_by(asked.request)) == lock ||
+      (item && item->pool == as_text(asked.request.key_bytes()));
+  if (!is_its_lock || ledger_.locks.claim(claim).permits != asked.wanted) {
     slot.status = Status::kBadRequest;
   } else if (queues_.has_turn(claim) && asked.granting == Status::kOk) {
     claims_.waits.unpark(claim, asked.request.slot, duration_of(asked.request.wait_ns), now);

@@ -24,12 +24,25 @@ void write_not_granted(const RequestSlot& slot, wire::Reply& reply) {
   }
 }
 
+void write_item(const RequestSlot& slot, wire::Reply& reply) {
+  if (slot.op != Op::kAcquireItem) return;
+  wire::as<wire::ItemReply>(reply).item = slot.item.index;
+  wire::as<wire::ItemReply>(reply).suffix = slot.item.suffix;
+}
+
+void write_cause(std::string_view text, Push& push) {
+  push.more.fill(wire::More{});
+  push.more_count = (text.size() + kBodyBytes - 1) / kBodyBytes;
+  Bodies(push.more).append(text.data(), text.size());
+  wire::as<wire::HoldNotice>(push.reply).cause_length = static_cast<std::uint8_t>(text.size());
+}
+
 [[gnu::noinline]] void write_waiting(const Ledger& ledger, const RequestSlot& slot,
                                      wire::WaitReply& reply) {
   reply.status = Status::kQueued;
   reply.is_deadlocked = slot.status == Status::kDeadlock ? 1 : 0;
   if (slot.op != Op::kAcquireGroup) reply.waiters_ahead = ledger.locks.waiters_before(slot.waiter);
-  if (slot.op == Op::kAcquire) reply.blocked_until_ns = slot.granted.ticket;
+  if (wire::acquires_one(slot.op)) reply.blocked_until_ns = slot.granted.ticket;
 }
 
 // What the client compares with its own state. Holds and waits are read at each repeat.
@@ -64,10 +77,14 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
       redirect.epoch = slot.elsewhere.epoch_or_token;
       // If part of a group has moved, the rest stays held until its client cancels the group.
       if (slot.op == Op::kAcquireGroup && slot.group != kNil) redirect.is_divided = 1;
+      write_item(slot, reply);
       return;
     }
   }
   switch (slot.op) {
+    case Op::kAcquireItem:
+      if (slot.state == SlotState::kAnswered && slot.status == Status::kOk) write_item(slot, reply);
+      [[fallthrough]];
     case Op::kAcquire:
     case Op::kAcquireGroup:
     case Op::kConvert:
@@ -77,7 +94,7 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
       reply.term_ns = ledger_.sessions.at(session).term_ns();
       if (slot.state == SlotState::kWaiting) {
         write_waiting(ledger_, slot, wire::as<wire::WaitReply>(reply));
-      } else if (slot.status != Status::kOk && slot.op == Op::kAcquire) {
+      } else if (slot.status != Status::kOk && wire::acquires_one(slot.op)) {
         write_not_granted(slot, reply);
       } else if (slot.status == Status::kOk) {
         reply.token = slot.granted.token;
@@ -132,11 +149,13 @@ bool Answers::write(const PushRef& ref, Push& push) const {
     case PushRef::What::kPlace:
     case PushRef::What::kStepDown:
     case PushRef::What::kTakeBack:
+    case PushRef::What::kYield:
       push.reply = wire::Reply{};
       push.reply.op = ref.what == PushRef::What::kPlace ? Op::kPlace : Op::kStepDown;
       if (ref.what == PushRef::What::kTakeBack)
         wire::as<wire::HoldNotice>(push.reply).is_taken_back = 1;
       if (ref.what == PushRef::What::kStepDown) add_cause(session.id, push);
+      if (ref.what == PushRef::What::kYield) write_cause("has a lower priority", push);
       push.reply.token = ref.token;
       return true;
     case PushRef::What::kEarlyGrant:
@@ -149,12 +168,8 @@ bool Answers::write(const PushRef& ref, Push& push) const {
 
 void Answers::add_cause(std::uint64_t session_id, Push& push) const {
   const auto found = std::ranges::lower_bound(causes_, session_id, {}, &FailureWords::session_id);
-  if (found == causes_.end() || found->session_id != session_id) return;
-  const std::string_view text = found->text.view();
-  push.more.fill(wire::More{});
-  push.more_count = (text.size() + kBodyBytes - 1) / kBodyBytes;
-  Bodies(push.more).append(text.data(), text.size());
-  wire::as<wire::HoldNotice>(push.reply).cause_length = static_cast<std::uint8_t>(text.size());
+  if (found != causes_.end() && found->session_id == session_id)
+    write_cause(found->text.view(), push);
 }
 
 bool Answers::write_late_answer(const PushRef& ref, Push& push) const {

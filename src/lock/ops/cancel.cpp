@@ -11,7 +11,7 @@ using wire::Status;
 namespace {
 
 bool went_with_its_slot(const RequestSlot& slot) {
-  return slot.state == SlotState::kAnswered && slot.op == wire::Op::kAcquire &&
+  return slot.state == SlotState::kAnswered && wire::acquires_one(slot.op) &&
          slot.status == Status::kWrongOwner && slot.elsewhere.endpoint == 0 &&
          slot.elsewhere.epoch_or_token != 0;
 }

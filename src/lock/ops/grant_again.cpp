@@ -12,7 +12,9 @@ bool Engine::may_grant_on_release(std::uint32_t session, const LockKey& name,
                        space.acquires_per_second_max != 0 || quotas.locks_max != 0 ||
                        quotas.acquires_per_second_max != 0 ||
                        ledger_.locks.locks_in_use() >= ledger_.locks.locks_max() / 2;
-  return !limited && space.prediction == PredictionMode::kAct &&
+  // A pool must find its item free.
+  return !limited && !ItemKey::parse(as_text(name.key)) &&
+         space.prediction == PredictionMode::kAct &&
          rights_.may(session, name.namespace_id, Access::kWrite) &&
          authority_.ownership.may_grant(now, authority_.ownership.duty_of(name)) ==
              wire::Status::kOk;

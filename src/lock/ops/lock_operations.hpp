@@ -40,6 +40,9 @@ class LockOperations {
 
   void acquire(std::uint32_t session, const wire::AcquireRequest& request, std::uint64_t key_hash,
                RequestSlot& slot, const ClockReading& now);
+  // `body`: of the request's More records.
+  void acquire_item(std::uint32_t session, const wire::AcquireItemRequest& request,
+                    std::span<const std::uint8_t> body, RequestSlot& slot, const ClockReading& now);
   void release(std::uint32_t session, const wire::ReleaseRequest& request, std::uint64_t key_hash,
                RequestSlot& slot, const ClockReading& now);
   void convert(std::uint32_t session, const wire::ConvertRequest& request, std::uint64_t key_hash,
@@ -70,8 +73,15 @@ class LockOperations {
     std::uint16_t size;
     wire::Status granting;  // whether anything fresh may be granted in its slot
     bool covered;           // false: the grant must wait for the horizon to reach the disk
+    const Pools::Wish* wish = nullptr;  // of a request for an item
+  };
+  struct Proof {
+    std::uint16_t permits = 0;  // 0: the ticket is not this hold's
+    std::uint8_t priority = 0;
   };
   // acquire.cpp
+  [[nodiscard]] wire::Status may_rank(std::uint32_t session,
+                                      const wire::AcquireRequest& request) const;
   [[nodiscard]] wire::Status admit(const Asked& asked, const ClockReading& now);
   void claim_lock(const Asked& asked, const PermitsWanted& permits, RequestSlot& slot,
                   const ClockReading& now);
@@ -87,6 +97,14 @@ class LockOperations {
   // The session's claim that this acquire re-enters; kNil for a separate hold.
   [[nodiscard]] std::uint32_t taken_before(std::uint32_t lock, const Asked& asked) const;
   [[nodiscard]] wire::Status reenter(std::uint32_t claim, std::uint16_t permits);
+  // acquire_item.cpp
+  void choose_item(const Asked& asked, const ItemList& items, RequestSlot& slot,
+                   const ClockReading& now);
+  void take_item(const Asked& asked, const Pools::FreeItem& item, RequestSlot& slot,
+                 const ClockReading& now);
+  void wait_for_item(Asked asked, Pools::ListId list, bool is_unsettled, RequestSlot& slot,
+                     const ClockReading& now);
+
   // convert.cpp
   void change_mode(std::uint32_t claim, std::uint16_t wanted, const wire::ConvertRequest& request,
                    RequestSlot& slot, const ClockReading& now);
@@ -96,11 +114,10 @@ class LockOperations {
                          const ClockReading& now);
   [[nodiscard]] bool is_moving(std::uint32_t session, const RequestSlot& granted) const;
   // reclaim.cpp
-  [[nodiscard]] std::uint16_t proven_permits(const wire::ReclaimRequest& request,
-                                             const PermitsWanted& permits, std::uint64_t client_id,
-                                             std::uint64_t key_hash) const;
+  [[nodiscard]] Proof proof_of(const wire::ReclaimRequest& request, const PermitsWanted& permits,
+                               std::uint64_t client_id, std::uint64_t key_hash) const;
   [[nodiscard]] bool proves(const wire::ReclaimRequest& request, std::uint64_t client_id,
-                            std::uint64_t key_hash, std::uint16_t permits) const;
+                            std::uint64_t key_hash, const Proof& proof) const;
   // held_as: the token that the hold has by now, if it was handed over.
   [[nodiscard]] bool stays_in(std::uint32_t session, std::uint64_t key_hash, const LockKey& name,
                               std::uint64_t token) const;

@@ -1,5 +1,6 @@
 lock_ops_lib = static_library('driftlock_lock_ops',
   'acquire.cpp',
+  'acquire_item.cpp',
   'answers.cpp',
   'cancel.cpp',
   'claimants.cpp',

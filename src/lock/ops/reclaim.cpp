@@ -9,27 +9,35 @@ namespace driftlock {
 using wire::Status;
 
 bool LockOperations::proves(const wire::ReclaimRequest& request, std::uint64_t client_id,
-                            std::uint64_t key_hash, std::uint16_t permits) const {
+                            std::uint64_t key_hash, const Proof& proof) const {
+  const auto [permits, priority] = proof;
   const std::uint64_t token = request.token;
   const std::uint64_t ticket = request.ticket;
-  if (ticket == make_ticket(ledger_.options.ticket_key, client_id, key_hash, token, permits))
+  if (ticket ==
+      make_ticket(ledger_.options.ticket_key, client_id, key_hash, token, permits, priority))
     return true;
-  return std::any_of(ledger_.options.former_ticket_keys.begin(),
-                     ledger_.options.former_ticket_keys.end(), [&](const FormerTicketKey& former) {
-                       const std::uint64_t hash =
-                           LockTable::hash_under(former.hash_seed, lock_named_by(request));
-                       return ticket == make_ticket(former.key, client_id, hash, token, permits);
-                     });
+  return std::any_of(
+      ledger_.options.former_ticket_keys.begin(), ledger_.options.former_ticket_keys.end(),
+      [&](const FormerTicketKey& former) {
+        const std::uint64_t hash = LockTable::hash_under(former.hash_seed, lock_named_by(request));
+        return ticket == make_ticket(former.key, client_id, hash, token, permits, priority);
+      });
 }
 
-// The permits that the ticket proves; 0 if it is not this hold's. After a downgrade a client may
+// A client does not state its hold's priority, so each is tried. After a downgrade a client may
 // have only its exclusive ticket.
-std::uint16_t LockOperations::proven_permits(const wire::ReclaimRequest& request,
-                                             const PermitsWanted& permits, std::uint64_t client_id,
-                                             std::uint64_t key_hash) const {
-  if (proves(request, client_id, key_hash, permits.wanted)) return permits.wanted;
+LockOperations::Proof LockOperations::proof_of(const wire::ReclaimRequest& request,
+                                               const PermitsWanted& permits,
+                                               std::uint64_t client_id,
+                                               std::uint64_t key_hash) const {
   const bool shares = permits.size == kRwPermits && permits.wanted != kRwPermits;
-  return shares && proves(request, client_id, key_hash, kRwPermits) ? kRwPermits : 0;
+  for (std::uint8_t priority = 0; priority <= wire::kPriorityMax; ++priority) {
+    if (proves(request, client_id, key_hash, {permits.wanted, priority}))
+      return {permits.wanted, priority};
+    if (shares && proves(request, client_id, key_hash, {kRwPermits, priority}))
+      return {kRwPermits, priority};
+  }
+  return {};
 }
 
 bool LockOperations::is_held(std::uint64_t key_hash, const LockKey& name,
@@ -167,7 +175,7 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   const LockKey name = lock_named_by(request);
   const std::uint64_t token = request.token;
   const std::uint64_t client_id = ledger_.sessions.at(session_index).client_id;
-  const std::uint16_t proven = proven_permits(request, permits, client_id, key_hash);
+  const auto [proven, priority] = proof_of(request, permits, client_id, key_hash);
   const std::uint64_t held_as = is_held(key_hash, name, token) ? token : transfers_.newest(token);
   slot.status = proven == 0 ? Status::kDenied
                 : ledger_.resumes.may_resume(session_index)
@@ -207,12 +215,13 @@ void LockOperations::reclaim(std::uint32_t session_index, const wire::ReclaimReq
   // Count the session in the namespace if its quota allows.
   static_cast<void>(ledger_.namespaces.admit_session(request.namespace_id, session_index));
   ledger_.locks.claim(claim).since_us = wrapped_us(now.tai.middle());
+  ledger_.set_priority(claim, priority);
   const bool resumes = (request.flags & wire::kResumes) != 0;
   ledger_.begin_use(claim, resumes ? HoldStep::kAfterSuspension : HoldStep::kResumed);
   (resumes ? out_.gauges.holds_resumed : out_.gauges.reclaims).add();
   queues_.end_try(lock);
-  slot.granted = {token,
-                  make_ticket(ledger_.options.ticket_key, client_id, key_hash, token, proven)};
+  slot.granted = {
+      token, make_ticket(ledger_.options.ticket_key, client_id, key_hash, token, proven, priority)};
   extend_lease(session_index, now);
 }
 

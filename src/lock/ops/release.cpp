@@ -8,6 +8,19 @@ namespace driftlock {
 
 using wire::Status;
 
+namespace {
+
+HoldStep end_of_release(std::uint8_t flags) {
+  using namespace wire;
+  if ((flags & (kOverlong | kGivenUp | kCheckFailed | kFailed)) == 0) [[likely]]
+    return HoldStep::kReleased;
+  if ((flags & kOverlong) != 0) return HoldStep::kOverlong;
+  if ((flags & kGivenUp) != 0) return HoldStep::kGivenUp;
+  return (flags & kCheckFailed) != 0 ? HoldStep::kCheckFailed : HoldStep::kFailed;
+}
+
+}  // namespace
+
 // The session's hold of the lock that a request names, under the token that it names.
 std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Request& request,
                                          std::uint64_t key_hash) const {
@@ -50,9 +63,7 @@ std::uint32_t LockOperations::hold_named(std::uint32_t session, const wire::Requ
     slot.status = under_another_token ? Status::kStaleToken : Status::kNotHeld;
     return;
   }
-  HoldStep how = HoldStep::kReleased;
-  if ((request.flags & (wire::kOverlong | wire::kFailed)) != 0) [[unlikely]]
-    how = (request.flags & wire::kOverlong) != 0 ? HoldStep::kOverlong : HoldStep::kFailed;
+  HoldStep how = end_of_release(request.flags);
   if (take_backs_.any() && take_backs_.has(request.token)) [[unlikely]] {
     if (take_backs_.is_revoked(request.token)) {
       slot.status = Status::kNotHeld;
@@ -129,6 +140,7 @@ void LockOperations::query(const wire::Request& request, std::uint64_t key_hash,
     reply.mode = ledger_.mode_of(i);
   }
   reply.waiters = locks.waiters(lock);
+  reply.has_healthy_waiter = suspects_.has_healthy_waiter(lock, kNil) ? 1 : 0;
   tell_stored(ledger_.kept, reply);
 }
 

@@ -44,13 +44,18 @@ enum class HoldStep : std::uint8_t {
   kWaitCancelled = 18,
   kWaitAbandoned = 19,  // its session has ended
   kWaitRefused = 20,
+  // Further ends of holds.
+  kGivenUp = 21,      // its holder had stopped, because it could not renew the lease
+  kYielded = 22,      // released for a waiter of a higher priority
+  kCheckFailed = 23,  // released by a leader whose check had failed
   // No ends, and only in the trail.
+  kAskedToYield = 253,     // its reader turns the next release into kYielded
   kAfterSuspension = 254,  // its reader counts a suspension, and records kResumed
   kAskedToStepDown = 255,  // its reader turns the next release into kSteppedDown
 };
 
 [[nodiscard]] constexpr bool is_end(HoldStep step) {
-  return step >= HoldStep::kUnknown && step < HoldStep::kAfterSuspension;
+  return step >= HoldStep::kUnknown && step < HoldStep::kAskedToYield;
 }
 
 [[nodiscard]] constexpr bool is_failed_wait(HoldStep step) {
@@ -67,6 +72,7 @@ struct HoldEvent {
   std::uint16_t permits = 0;
   std::uint16_t permits_max = 0;
   HoldStep step = HoldStep::kGranted;
+  std::uint8_t priority = 0;
   KeyRecord name;
   std::array<std::uint8_t, wire::kKeyBytesMax> long_key{};  // if `name` has only a part of it
 
@@ -91,7 +97,7 @@ class HoldTrail {
   }
 
   void note(HoldStep step, const LockTable& locks, std::uint32_t claim, const Session& session,
-            std::uint32_t waited_us = 0) {
+            std::uint32_t waited_us = 0, std::uint8_t priority = 0) {
     if (!is_on_) return;
     const Claim& holder = locks.claim(claim);
     const std::uint64_t place = written_.load(std::memory_order_relaxed);
@@ -109,6 +115,7 @@ class HoldTrail {
     event.permits = holder.permits;
     event.permits_max = record.permits_max;
     event.step = step;
+    event.priority = priority;
     event.name = record.name;
     if (record.name.length > KeyRecord::kInlineBytes) locks.copy_key(lock, event.long_key);
     written_.store(place + 1, std::memory_order_release);

@@ -14,6 +14,26 @@ bool is_interruption(HoldStep how) {
 
 }  // namespace
 
+KeyText Ledger::key_of(std::uint32_t lock) const {
+  std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
+  KeyText key;
+  key.append(as_text(std::span(bytes).first(locks.copy_key(lock, bytes))));
+  return key;
+}
+
+[[gnu::noinline]] bool Ledger::is_named_like_item(std::uint32_t lock) const {
+  return ItemKey::parse(key_of(lock).view()).has_value();
+}
+
+std::uint32_t Ledger::pool_of(std::uint32_t lock) const {
+  const KeyText key = key_of(lock);
+  const std::optional<ItemKey> item = ItemKey::parse(key.view());
+  if (!item) return kNil;
+  const LockKey name{locks.namespace_of(lock), key.bytes().first(item->pool.size())};
+  const std::uint32_t pool = locks.find(locks.hash(name), name);
+  return pool != kNil && is_pool(pool) && locks.has_waiters(pool) ? pool : kNil;
+}
+
 const KeptHold* Ledger::size_record_of(std::uint32_t lock) const {
   for (std::uint64_t choice = 0; kept.any() && choice < kSizeTokens; ++choice) {
     const KeptHold* const record = kept.find(size_token_of(print_of_lock(lock), choice));
@@ -25,7 +45,7 @@ const KeptHold* Ledger::size_record_of(std::uint32_t lock) const {
 
 // A record that is not inherited belongs to the semaphore's last use.
 [[gnu::noinline]] void Ledger::restore_size(std::uint32_t lock) {
-  const KeptHold* const record = size_record_of(lock);
+  const KeptHold* const record = is_pool(lock) ? nullptr : size_record_of(lock);
   if (record != nullptr && record->is_inherited) resize(lock, record->stored.permits);
 }
 
@@ -35,6 +55,7 @@ const KeptHold* Ledger::size_record_of(std::uint32_t lock) const {
                                             LockRight right) {
   const LockRecord& state = locks.lock(lock);
   if (state.permits_max == kRwPermits || size == kRwPermits) return false;
+  if (is_pool(lock) || size == kPoolPermits) return false;
   if (right == LockRight::kPromised && !(state.name.is_resized && size_record_of(lock) != nullptr))
     resize(lock, std::max(size, state.permits_max));
   return state.name.is_resized;

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 #include <memory_resource>
+#include <vector>
 
 #include "src/lock/engine_options.hpp"
 #include "src/lock/kept/kept_table.hpp"
@@ -23,6 +24,7 @@
 #include "src/lock/tables/vacancies.hpp"
 #include "src/wire/hold_digest.hpp"
 #include "src/wire/keyring.hpp"
+#include "src/wire/pools.hpp"
 #include "src/wire/slots.hpp"
 
 namespace driftlock {
@@ -57,7 +59,8 @@ class Ledger {
         vacancies(options.locks, memory),
         trail(options.has_trail, memory),
         changes(options.changes_max,
-                derive_key(options.node_secret, "driftlock v1 changes").words[0], memory) {}
+                derive_key(options.node_secret, "driftlock v1 changes").words[0], memory),
+        priorities_(locks.claim_index_end(), memory) {}
 
   EngineOptions options;  // only the keys of tickets change
   const Keyring& keyring;
@@ -75,6 +78,7 @@ class Ledger {
   HoldTrail trail;
   ChangeLog changes;
   FarTokens far_tokens;
+  std::uint32_t pool_waiters = 0;      // writer: Pools
   std::uint32_t released_hold_us = 0;  // how long the lock of the last release was held
 
   // kNil, with `why_not` set, if the lock is of another size or there is no room.
@@ -93,11 +97,41 @@ class Ledger {
     locks.lock(lock).permits_max = size;
     locks.lock(lock).name.is_resized = true;
   }
-  // key_hash: 0 if it is not available.
+  // An item that its pool may need is noted in Vacancies instead. key_hash: 0 if it is not
+  // available.
   void forget_if_idle(std::uint32_t lock, std::uint64_t key_hash = 0) {
     if (!locks.idle(lock)) return;
-    namespaces.erased(locks.namespace_of(lock), lock);
-    locks.erase(lock, key_hash != 0 ? key_hash : locks.hash_of(lock));
+    if (pool_waiters != 0 && is_named_like_item(lock)) [[unlikely]]
+      return vacancies.add(lock);
+    forget(lock, key_hash);
+  }
+  void forget(std::uint32_t idle_lock, std::uint64_t key_hash = 0) {
+    namespaces.erased(locks.namespace_of(idle_lock), idle_lock);
+    locks.erase(idle_lock, key_hash != 0 ? key_hash : locks.hash_of(idle_lock));
+  }
+
+  [[nodiscard]] KeyText key_of(std::uint32_t lock) const;
+  [[nodiscard]] bool is_pool(std::uint32_t lock) const {
+    return locks.lock(lock).permits_max == kPoolPermits;
+  }
+  // The queue of the item's pool; kNil if the lock is no item, or nobody waits there.
+  [[nodiscard]] std::uint32_t pool_of(std::uint32_t lock) const;
+  // The lock in whose queue clients wait for this lock: itself, or else its pool.
+  [[nodiscard]] std::uint32_t queue_of(std::uint32_t lock) const {
+    const std::uint32_t pool = pool_waiters == 0 || locks.has_waiters(lock) ? kNil : pool_of(lock);
+    return pool == kNil ? lock : pool;
+  }
+
+  // A hold has the priority of its wait.
+  [[nodiscard]] std::uint8_t priority_of(std::uint32_t claim) const {
+    return prioritized_ == 0 ? 0 : priorities_[claim];
+  }
+  [[nodiscard]] bool has_priorities() const { return prioritized_ != 0; }
+  void set_priority(std::uint32_t claim, std::uint8_t priority) {
+    if (priority == priority_of(claim)) return;
+    if (priorities_[claim] == 0) ++prioritized_;
+    if (priority == 0) --prioritized_;
+    priorities_[claim] = priority;
   }
 
   // New claims; kNil if the pool of claims is used up.
@@ -148,7 +182,7 @@ class Ledger {
     begin_use(claim, HoldStep::kReissued, waited_us);
   }
   void note_step(std::uint32_t claim, HoldStep step, std::uint32_t waited_us = 0) {
-    trail.note(step, locks, claim, owner_of(locks.claim(claim)), waited_us);
+    trail.note(step, locks, claim, owner_of(locks.claim(claim)), waited_us, priority_of(claim));
   }
   // A hold that is kept, or may be resumed, passes to the keeper. The lock stays in the table even
   // if it becomes idle; see forget_if_idle().
@@ -263,9 +297,11 @@ class Ledger {
   }
   void remove(std::uint32_t claim) {
     const std::uint32_t session = locks.claim(claim).session;
+    set_priority(claim, 0);
     locks.remove_claim(claim, sessions.at(session).claims);
     clients.unclaimed(session);
   }
+  [[nodiscard]] bool is_named_like_item(std::uint32_t lock) const;
   // Null if the lock has none.
   [[nodiscard]] const KeptHold* size_record_of(std::uint32_t lock) const;
   void restore_size(std::uint32_t lock);
@@ -274,6 +310,8 @@ class Ledger {
 
   std::uint32_t holders_ = 0;
   std::uint32_t waiters_ = 0;
+  std::pmr::vector<std::uint8_t> priorities_;  // by claim
+  std::uint32_t prioritized_ = 0;              // claims with a priority above 0
 };
 
 }  // namespace driftlock

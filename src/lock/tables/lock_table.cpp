@@ -191,6 +191,7 @@ void LockTable::link_holder(std::uint32_t index) {
 void LockTable::link_waiter(std::uint32_t index, bool first) {
   PooledClaim& waiter = pooled(index);
   Crowd& crowd = crowd_at(waiter.lock);
+  ++crowd.waiters;
   if (crowd.waiters_head == kNil) {
     waiter.token = Claim::kFirstWaiter;
     crowd.waiters_head = crowd.waiters_tail = index;
@@ -210,6 +211,7 @@ void LockTable::link_waiter(std::uint32_t index, bool first) {
 void LockTable::unlink_waiter(std::uint32_t index) {
   const PooledClaim& waiter = pooled(index);
   Crowd& crowd = crowd_at(waiter.lock);
+  --crowd.waiters;
   if (waiter.lock_previous != kNil) {
     pooled(waiter.lock_previous).lock_next = waiter.lock_next;
   } else {
@@ -230,10 +232,23 @@ void LockTable::move_to_end(std::uint32_t waiter) {
   link_waiter(waiter, false);
 }
 
+void LockTable::move_to_lock(std::uint32_t waiter, std::uint32_t lock) {
+  PooledClaim& moved = pooled(waiter);
+  unlink_waiter(waiter);
+  count_claims(moved.lock, -1);
+  forget_empty_crowd(moved.lock);
+  moved.lock = lock;
+  moved.lock_next = kNil;
+  moved.lock_previous = kNil;
+  link_waiter(waiter, false);
+  count_claims(lock, +1);
+}
+
 void LockTable::move_before(std::uint32_t waiter, std::uint32_t other) {
   DRIFTLOCK_ASSERT(waiter != other && !claim(waiter).holds() && !claim(other).holds());
   unlink_waiter(waiter);
   PooledClaim& moved = pooled(waiter);
+  ++crowd_at(moved.lock).waiters;
   moved.token = pooled(other).token - 1;
   moved.lock_next = other;
   moved.lock_previous = pooled(other).lock_previous;
@@ -287,7 +302,7 @@ std::uint32_t LockTable::waiters_before(std::uint32_t index) const {
 }
 
 std::uint32_t LockTable::waiters(std::uint32_t lock) const {
-  return has_waiters(lock) ? waiters_before(crowds_[locks_[lock].crowd].waiters_tail) + 1 : 0;
+  return locks_[lock].crowd == kNil ? 0 : crowds_[locks_[lock].crowd].waiters;
 }
 
 std::uint32_t LockTable::first_holder(std::uint32_t lock) const {

@@ -95,6 +95,9 @@ struct [[gnu::packed, gnu::aligned(4)]] PooledClaim : Claim {
 };
 static_assert(sizeof(PooledClaim) == 40);
 
+// The size of the record in which the waiters for a pool's items queue. Nobody holds that record.
+inline constexpr std::uint16_t kPoolPermits = 0;
+
 struct alignas(64) LockRecord {
   Claim first;                 // a holder; vacant if only others hold the lock
   std::uint32_t crowd = kNil;  // kNil: nobody but the first; of a free record: the next free one
@@ -111,6 +114,8 @@ struct Crowd {
   std::uint32_t waiters_tail = kNil;
   std::uint32_t next_free = kNil;
   std::uint32_t claims = 0;  // the number of claims in this crowd
+  std::uint32_t waiters = 0;
+  std::uint32_t passes = 0;  // see Ranks
 };
 
 class LockTable {
@@ -202,6 +207,8 @@ class LockTable {
   void move_to_end(std::uint32_t waiter);
   // Moves a waiter directly before `other`. Linear in the number of waiters ahead of `other`.
   void move_before(std::uint32_t waiter, std::uint32_t other);
+  // Moves a waiter to the end of another lock's queue.
+  void move_to_lock(std::uint32_t waiter, std::uint32_t lock);
   // Unlinks and frees; a holder's permits go back to the lock. Does not erase the lock.
   void remove_claim(std::uint32_t claim, ClaimList& of_session);
 
@@ -232,9 +239,15 @@ class LockTable {
   [[nodiscard]] std::uint32_t next_waiter(std::uint32_t claim) const {
     return pooled(claim).lock_next;
   }
+  // Both require that the lock has waiters.
+  [[nodiscard]] std::uint32_t last_waiter(std::uint32_t lock) const {
+    return crowds_[locks_[lock].crowd].waiters_tail;
+  }
+  [[nodiscard]] std::uint32_t& passes(std::uint32_t lock) {
+    return crowds_[locks_[lock].crowd].passes;
+  }
   [[nodiscard]] std::uint32_t first_holder(std::uint32_t lock) const;
-  // Upper bounds on the waiters ahead of `claim`, and on all waiters: waits cancelled in the middle
-  // of the queue still count.
+  // An upper bound: waits that were cancelled in the middle of the queue may still count.
   [[nodiscard]] std::uint32_t waiters_before(std::uint32_t claim) const;
   [[nodiscard]] std::uint32_t waiters(std::uint32_t lock) const;
   [[nodiscard]] std::uint32_t next_holder(std::uint32_t claim) const {

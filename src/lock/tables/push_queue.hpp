@@ -24,6 +24,7 @@ struct PushRef {
     kPlace,        // the request that is parked at place `token` is to be asked again
     kStepDown,     // the hold with `token` should be released
     kTakeBack,     // the same, by an operator's order
+    kYield,        // the same, for a waiter of a higher priority
   };
   What what = What::kAnswer;
   std::uint8_t slot = wire::kNoSlot;

@@ -44,6 +44,10 @@ struct ParkedAnswer {
   std::uint32_t evictions;  // see Waits::tell_evictions()
   std::uint32_t is_deadlocked;
 };
+struct ItemAnswer {
+  std::uint16_t index;  // in the request's list
+  std::uint16_t suffix;
+};
 struct ElsewhereAnswer {   // kWrongOwner
   std::uint64_t endpoint;  // wire::endpoint_word() of the owner; 0 = not known
   // The epoch of the lock's slot. If `endpoint` is 0: the token under which the new owner keeps
@@ -67,6 +71,7 @@ struct RequestSlot {
     std::uint32_t lock_size;      // acquire, kModeConflict: the permits of the lock as it is in use
     std::uint32_t reissued_low;   // acquire, granted: low half of the token it has by now
     std::uint32_t former_low;     // convert, granted: low half of the token before
+    ItemAnswer item;              // acquire_item, granted
   };
   wire::Op op = wire::Op::kNone;
   wire::Status status = wire::Status::kOk;

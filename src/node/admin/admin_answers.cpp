@@ -99,6 +99,7 @@ constexpr Handler kCommonHandlers[] = {
     on<admin::ForceReleaseOrder>(
         [](auto& in, auto& asked) { return force_release(in.view, asked); }),
     on<admin::TakeBackOrder>([](auto& in, auto& asked) { return take_back(in.view, asked); }),
+    on<admin::ChooseNextOrder>([](auto& in, auto& asked) { return choose_next(in.view, asked); }),
 };
 
 constexpr Handler kOperatorHandlers[] = {

@@ -61,10 +61,32 @@ class TakeBackTask final : public EngineTask {
   bool has_begun_ = false;
 };
 
+class ChooseNextTask final : public EngineTask {
+ public:
+  ChooseNextTask(const LockKey& name, std::uint64_t session_id)
+      : name_(name), session_id_(session_id) {}
+  [[nodiscard]] bool run(Engine& engine, const ClockReading& now) override {
+    result_ = std::min(result_, engine.choose_next(name_, session_id_, lease_end_ns_, now));
+    return true;
+  }
+  [[nodiscard]] Engine::Candidacy ask(const Lcores& lcores) {
+    result_ = Engine::Candidacy::kNotWaiting;
+    for (const auto& lcore : lcores) lcore->shard->ask(*this);
+    return result_;
+  }
+
+ private:
+  const LockKey name_;
+  const std::uint64_t session_id_;
+  Nanoseconds lease_end_ns_ = kNever;
+  Engine::Candidacy result_ = Engine::Candidacy::kNotWaiting;
+};
+
+constexpr std::chrono::milliseconds kOrderPatience{700};  // a peer waits 1 s
+
 // Returns what is still missing when a healthy store would have answered; null if nothing is.
 const char* await_stored_release(const NodeView& view, const LockKey& name) {
-  const auto give_up_at =
-      std::chrono::steady_clock::now() + std::chrono::milliseconds(700);  // a peer waits 1 s
+  const auto give_up_at = std::chrono::steady_clock::now() + kOrderPatience;
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(2))) {
     ForcedEndTask task(name);
     for (const auto& lcore : view.lcores) lcore->shard->ask(task);
@@ -97,7 +119,7 @@ Result<typename Order::Answer> at_owner(const NodeView& view, const Order& order
   if (answers.empty()) return Error{"the lock has no owner now; try again", ErrorCode::kUnknown};
   const auto& of_owner = answers.front();
   if (of_owner.ok() || of_owner.answer.error().code != ErrorCode::kNoAnswer) return of_owner.answer;
-  return Error{"it is unknown whether the lock was released; " + of_owner.failure(),
+  return Error{"it is unknown whether the order was carried out; " + of_owner.failure(),
                ErrorCode::kUnknown};
 }
 
@@ -111,6 +133,22 @@ Result<admin::Begun> take_back_here(const NodeView& view, const admin::TakeBackO
   if (task.has_begun()) return admin::Begun();
   return Error{"no client has that hold now, or too many holds are being taken back",
                ErrorCode::kNotHeld};
+}
+
+Result<admin::Begun> choose_next_here(const NodeView& view, std::uint64_t session_id,
+                                      const LockKey& name) {
+  using enum Engine::Candidacy;
+  const auto give_up_at = std::chrono::steady_clock::now() + kOrderPatience;
+  ChooseNextTask task(name, session_id);
+  Engine::Candidacy result = task.ask(view.lcores);
+  while (result == kSilent && std::chrono::steady_clock::now() < give_up_at) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    result = task.ask(view.lcores);
+  }
+  if (result == kChosen) return admin::Begun();
+  if (result == kNotWaiting) return Error{"it does not wait for this lock alone"};
+  return Error{result == kSuspect ? "it is suspect; `driftlock clients` says why"
+                                  : "it does not answer"};
 }
 
 Result<admin::Released> force_release_here(const NodeView& view,
@@ -144,6 +182,12 @@ Result<admin::Released> force_release(const NodeView& view, const admin::ForceRe
 Result<admin::Begun> take_back(const NodeView& view, const admin::TakeBackOrder& order) {
   return at_owner(view, order,
                   [&](const LockKey& name) { return take_back_here(view, order, name); });
+}
+
+Result<admin::Begun> choose_next(const NodeView& view, const admin::ChooseNextOrder& order) {
+  return at_owner(view, order, [&](const LockKey& name) {
+    return choose_next_here(view, order.session_id, name);
+  });
 }
 
 Result<admin::LogLevelSet> log_level_answer(const admin::LogLevelOrder& order) {

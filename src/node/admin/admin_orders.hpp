@@ -12,6 +12,8 @@ namespace driftlock {
                                                     const admin::ForceReleaseOrder& order);
 [[nodiscard]] Result<admin::Begun> take_back(const NodeView& view,
                                              const admin::TakeBackOrder& order);
+[[nodiscard]] Result<admin::Begun> choose_next(const NodeView& view,
+                                               const admin::ChooseNextOrder& order);
 [[nodiscard]] Result<admin::LogLevelSet> log_level_answer(const admin::LogLevelOrder& order);
 // As SIGHUP does.
 [[nodiscard]] Result<admin::KeysReloaded> reload_keys_answer(const NodeView& view);

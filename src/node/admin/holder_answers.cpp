@@ -22,11 +22,10 @@ std::size_t locks_wanted(const admin::Search& question) {
   return static_cast<std::size_t>(std::clamp<std::int64_t>(question.limit, 1, kLocksShownMax));
 }
 
-// The slots of which the lcores know every holder. If a lock is named, only that lock counts.
+// The slots of which the lcores know every holder.
 class KnownSlots final : public EngineTask {
  public:
-  KnownSlots(const Lcores& lcores, const LockFilter& filter)
-      : namespace_id_(filter.namespace_id), key_(key_of_name(filter.key)) {
+  KnownSlots(const Lcores& lcores, const LockFilter& filter) : namespace_id_(filter.namespace_id) {
     for (const auto& lcore : lcores) lcore->shard->ask(*this);
   }
 
@@ -37,17 +36,12 @@ class KnownSlots final : public EngineTask {
       if (ownership.knows_holders(now, slot) || (ownership.serves(now, slot) && !awaited[slot]))
         slots_.set(slot);
     }
-    const LockKey name{namespace_id_.value_or(0),
-                       {reinterpret_cast<const std::uint8_t*>(key_.data()), key_.size()}};
-    if (!key_.empty() && engine.ownership().may_grant(now, name) == wire::Status::kOk)
-      slots_.set(slot_of(name));
     return true;
   }
   [[nodiscard]] const SlotBits& slots() const { return slots_; }
 
  private:
   const std::optional<std::uint16_t> namespace_id_;
-  const std::string key_;
   SlotBits slots_;
 };
 
@@ -65,6 +59,7 @@ admin::Holder holder_of(const HoldsView& view, const LockLook& look, const LockL
   const bool is_recorded = view.history.complete(hold);
   admin::Holder answer{claimant_of(view.names, *hold.owner)};
   answer.session_id = holder.session_id;
+  answer.priority = holder.priority;
   answer.token = holder.token;
   answer.lease_end_ns = holder.lease_end_ns;
   answer.since_ms =
@@ -92,6 +87,7 @@ admin::Lock lock_of(const HoldsView& view, const LockLook& look, const LockLook:
           .subspan(entry.holder_first, std::min(entry.holder_count, claims_max));
   admin::Lock lock{name_of(look, entry)};
   lock.mode = holders.empty() ? "none" : entry.mode(holders.front());
+  if (entry.permits_max == kPoolPermits) lock.mode = "pool";
   lock.lcore = entry.lcore;
   lock.node = view.node_id();
   if (!holders.empty() && entry.permits_max != kRwPermits) lock.permits_max = entry.permits_max;
@@ -111,6 +107,7 @@ std::vector<admin::Waiter> queue_of(const HoldsView& view, const LockLook& look,
     queue.push_back({claimant_of(view.names, {waiter.client_id, waiter.session_id,
                                               look.text(waiter.description), waiter.address}),
                      waiter.waited_us / 1000});
+    queue.back().priority = waiter.priority;
   }
   return queue;
 }
@@ -197,13 +194,15 @@ void note_unknown_slots(const HoldsView& view, const admin::LockSearch& question
                         const HoldersParts& answers, const SlotSources& sources,
                         admin::Listing& joined) {
   const ClusterReport report = view.cluster.report();
-  const bool is_named = !question.key.empty();
-  const std::uint16_t named =
-      is_named ? slot_of_name(question.namespace_id.value_or(0), question.key) : 0;
+  SlotBits meant;
+  if (question.key.empty()) meant.set();
+  // POOL,ITEM is in the slot of its pool.
+  for (const std::string& name : {question.key, question.key.substr(0, question.key.rfind(','))}) {
+    if (!name.empty()) meant.set(slot_of_name(question.namespace_id.value_or(0), name));
+  }
   std::set<cluster::NodeId> owners;
   for (std::uint16_t slot = 0; slot < kSlotCount; ++slot) {
-    if (sources[slot] == nullptr && (!is_named || slot == named))
-      owners.insert(report.map.slots[slot].owner.node);
+    if (sources[slot] == nullptr && meant[slot]) owners.insert(report.map.slots[slot].owner.node);
   }
   for (const cluster::NodeId owner : owners) {
     joined.note_incomplete(view.is_alone()

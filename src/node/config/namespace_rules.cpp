@@ -14,7 +14,7 @@ namespace {
 constexpr const char* kAllowed =
     "name=WORD, policy=wait|fence, revoke=never|silent, predict=off|shadow|act, "
     "suspect_one_in=1..1000000000, locks_max=0.., sessions_max=0.., acquires_per_second_max=0.., "
-    "total_locks_max=0.., total_kept_max=0.., hold_max_ms=0..";
+    "total_locks_max=0.., total_kept_max=0.., hold_max_ms=0.., priorities=fair|strict";
 
 std::vector<std::string> parts_of(std::string_view text, char separator) {
   std::vector<std::string> parts = split(text, separator);
@@ -47,6 +47,10 @@ bool set_rule(NamespaceOptions& options, std::string_view key, std::string_view 
   if (key == "revoke") {
     options.spares_silent = value == "never";
     return value == "never" || value == "silent";
+  }
+  if (key == "priorities") {
+    options.has_strict_priorities = value == "strict";
+    return value == "strict" || value == "fair";
   }
   if (key == "predict") return parse_mode(value, options.prediction);
   if (key == "locks_max") return whole(value, kMost, options.locks_max);

@@ -133,14 +133,16 @@ std::vector<OptionRow> namespace_rows() {
            namespaces.rules, "",
            "rules separated by semicolons. A rule is a namespace's number, a colon, and key=value "
            "pairs separated by commas. The keys are name, policy (wait, fence), "
-           "revoke (never, silent), predict (off, shadow, act), suspect_one_in, locks_max, "
+           "revoke (never, silent), priorities (fair, strict), predict (off, shadow, act), "
+           "suspect_one_in, locks_max, "
            "sessions_max, acquires_per_second_max, total_locks_max, total_kept_max and hold_max_ms",
            is_rules),
        "For example, `7: policy=fence, suspect_one_in=100000; 9: predict=shadow`. "
        "`policy=fence`: a client may take a lock from its holder at once, so the guarded "
        "resource must refuse old fencing tokens. `revoke=silent`, with `policy=fence`: the node "
        "also takes locks from a holder that uses the default term and does not answer, even if "
-       "that holder only pauses. `predict`: the highest `predict.mode` for the namespace. "
+       "that holder only pauses. `priorities=strict`: a wait of low priority may starve. "
+       "`predict`: the highest `predict.mode` for the namespace. "
        "`suspect_one_in`: like `predict.silence_one_in`, for holders in the namespace. "
        "`hold_max_ms`: the longest hold without an extension; clients enforce it. The keys "
        "`locks_max`, `sessions_max`, `acquires_per_second_max`, `total_locks_max` and "

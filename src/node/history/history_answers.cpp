@@ -28,6 +28,7 @@ admin::TimeSpan span_of(const Interval& time) {
 admin::PastClaim past_claim_of(const HoldsView& view, const HoldStory::Whole& whole) {
   const HoldRecord& hold = whole.hold;
   admin::PastClaim claim{claimant_of(view.names, *hold.owner), {{hold.namespace_id}, hold.key}};
+  claim.priority = hold.priority();
   claim.mode = wire::to_string(hold.mode);
   claim.state = to_string(hold.step);
   claim.began = span_of(hold.began);

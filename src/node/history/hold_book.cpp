@@ -30,7 +30,7 @@ auto first_changed_after(std::uint64_t change, const Row& row) {
 }  // namespace
 
 bool HoldQuery::matches(const HoldRecord& hold) const {
-  return is_failed_wait(hold.step) == of_waits && (key.empty() || key == hold.key) &&
+  return is_failed_wait(hold.step) == of_waits && (key.empty() || is_meant_by(hold.key, key)) &&
          visible.allow(hold.namespace_id, Access::kWatch) &&
          namespace_id.value_or(hold.namespace_id) == hold.namespace_id &&
          search.matches(hold.key, hold.owner->client_id, hold.owner->description,

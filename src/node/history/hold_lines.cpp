@@ -94,7 +94,8 @@ HoldRecord read_hold(const json& object) {
   for (const HoldStep step :
        {HoldStep::kSteppedDown, HoldStep::kOverlong, HoldStep::kWithdrawn, HoldStep::kNotServed,
         HoldStep::kNotResumed, HoldStep::kFailed, HoldStep::kTakenBack, HoldStep::kWaitTimedOut,
-        HoldStep::kWaitCancelled, HoldStep::kWaitAbandoned, HoldStep::kWaitRefused}) {
+        HoldStep::kWaitCancelled, HoldStep::kWaitAbandoned, HoldStep::kWaitRefused,
+        HoldStep::kGivenUp, HoldStep::kYielded, HoldStep::kCheckFailed}) {
     if (object.value("reason", "") == reason_of(step)) hold.step = step;
   }
   hold.token = id_in(object.at("token"));

@@ -1,6 +1,7 @@
 #include "src/node/history/hold_record.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <type_traits>
 
 #include "src/base/text_hash.hpp"
@@ -97,7 +98,8 @@ std::uint64_t id_of_wait(const HoldRecord& wait) {
 void restore_reason(HoldRecord& hold) {
   if (hold.step != HoldStep::kReleased) return;
   const std::string_view reason = ClientDescription::value_in(hold.owner->description, "reason");
-  for (const HoldStep step : {HoldStep::kFailed, HoldStep::kTakenBack}) {
+  for (const HoldStep step : {HoldStep::kFailed, HoldStep::kTakenBack, HoldStep::kGivenUp,
+                              HoldStep::kYielded, HoldStep::kCheckFailed}) {
     if (reason == reason_of(step)) hold.step = step;
   }
 }
@@ -119,6 +121,13 @@ std::string_view HoldRecord::cause() const {
 
 std::string_view HoldRecord::successor() const {
   return is_explained(step) ? ClientDescription::value_in(owner->description, "successor") : "";
+}
+
+std::uint8_t HoldRecord::priority() const {
+  const std::string_view digits = ClientDescription::value_in(owner->description, "priority");
+  std::uint8_t priority = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), priority);
+  return priority;
 }
 
 void HoldRecord::explain_end(const std::string& cause, const std::string& successor) {
@@ -155,6 +164,10 @@ HoldRecord record_of(const HoldEvent& event, std::shared_ptr<HoldOwner> owner) {
   hold.waited_us = event.waited_us;
   hold.arrived_ns = instant_of(hold.began);
   hold.owner = std::move(owner);
+  if (event.priority != 0) {
+    hold.owner = std::make_shared<HoldOwner>(*hold.owner);
+    hold.owner->description += "\npriority=" + std::to_string(event.priority);
+  }
   if (is_failed_wait(event.step)) {
     hold.has_grant = true;
     hold.token = hold.last_token = id_of_wait(hold);
@@ -176,6 +189,8 @@ const char* to_string(HoldStep step) {
                               "died",    "expired", "forced",  "upgraded", "released", "released",
                               "expired", "expired", "expired", "released", "released"};
   if (is_failed_wait(step)) return "not_granted";
+  if (step == HoldStep::kGivenUp) return "expired";
+  if (step == HoldStep::kYielded || step == HoldStep::kCheckFailed) return "released";
   const auto index = static_cast<std::size_t>(step);
   return index < kNames.size() ? kNames[index] : "unknown";
 }
@@ -196,6 +211,12 @@ std::string_view reason_of(HoldStep step) {
       return "failed";
     case HoldStep::kTakenBack:
       return "taken_back";
+    case HoldStep::kGivenUp:
+      return "given_up";
+    case HoldStep::kYielded:
+      return "yielded";
+    case HoldStep::kCheckFailed:
+      return "check_failed";
     case HoldStep::kWaitTimedOut:
       return "timed_out";
     case HoldStep::kWaitCancelled:

@@ -22,7 +22,7 @@ struct HoldOwner {
 // Whether the record of such an end names the successor, and the cause if the node knows one.
 [[nodiscard]] constexpr bool is_explained(HoldStep step) {
   return step == HoldStep::kSteppedDown || step == HoldStep::kFailed ||
-         step == HoldStep::kTakenBack;
+         step == HoldStep::kTakenBack || (step >= HoldStep::kGivenUp && is_end(step));
 }
 
 // One hold at one node, a run of very short holds by one session, or a wait that has failed.
@@ -46,6 +46,7 @@ struct HoldRecord {
   // owner's description, which earlier releases pass on and do not show.
   [[nodiscard]] std::string_view cause() const;
   [[nodiscard]] std::string_view successor() const;
+  [[nodiscard]] std::uint8_t priority() const;  // a line of the description too
   void explain_end(const std::string& cause, const std::string& successor);
   // Takes over what another record of the same hold knows about its beginning.
   void inherit(const HoldRecord& other);

@@ -91,19 +91,25 @@ std::string TrailReader::successor_of(const HoldEvent& end) const {
 void TrailReader::find_step_downs() {
   constexpr Nanoseconds kRecentNs = 10 * kSecond;
   if (events_.empty()) return;
+  const auto is_request = [](const HoldEvent& event) {
+    return event.step == HoldStep::kAskedToStepDown || event.step == HoldStep::kAskedToYield;
+  };
   for (HoldEvent& event : events_) {
-    if (event.step == HoldStep::kAskedToStepDown) {
-      asked_to_step_down_[event.token] = event.at.earliest;
+    if (is_request(event)) {
+      const bool yields = event.step == HoldStep::kAskedToYield;
+      asked_to_step_down_[event.token] = {event.at.earliest,
+                                          yields ? HoldStep::kYielded : HoldStep::kSteppedDown};
     } else if (event.step == HoldStep::kReleased && !asked_to_step_down_.empty()) {
       const auto asked = asked_to_step_down_.find(event.token);
-      if (asked != asked_to_step_down_.end() && event.at.earliest - asked->second < kRecentNs)
-        event.step = HoldStep::kSteppedDown;
+      if (asked != asked_to_step_down_.end() && event.at.earliest - asked->second.at_ns < kRecentNs)
+        event.step = asked->second.ends_as;
     }
   }
   if (asked_to_step_down_.empty()) return;
   const Nanoseconds old_ns = events_.back().at.earliest - kRecentNs;
-  std::erase_if(events_, [](const auto& each) { return each.step == HoldStep::kAskedToStepDown; });
-  std::erase_if(asked_to_step_down_, [old_ns](const auto& each) { return each.second < old_ns; });
+  std::erase_if(events_, is_request);
+  std::erase_if(asked_to_step_down_,
+                [old_ns](const auto& each) { return each.second.at_ns < old_ns; });
 }
 
 void TrailReader::describe(const std::vector<std::uint64_t>& session_ids) {

@@ -35,7 +35,11 @@ class TrailReader {
   std::vector<HoldEvent> events_;
   std::unordered_map<std::uint64_t, KnownOwner> owners_;  // by session id
   std::vector<std::uint64_t> undescribed_;  // a description may arrive after the first grant
-  std::unordered_map<std::uint64_t, Nanoseconds> asked_to_step_down_;  // by token: when last
+  struct Request {
+    Nanoseconds at_ns = 0;
+    HoldStep ends_as = HoldStep::kSteppedDown;
+  };
+  std::unordered_map<std::uint64_t, Request> asked_to_step_down_;  // by token: when last
   std::uint64_t reads_ = 0;
   std::uint64_t dropped_ = 0;
 };

@@ -77,7 +77,7 @@ LockLook::Match LockLook::match_of(const Engine& engine, std::uint32_t lock_inde
   std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
   const std::size_t length = locks.copy_key(lock_index, bytes);
   const std::string_view key(reinterpret_cast<const char*>(bytes.data()), length);
-  if (!filter_key_.empty() && key != filter_key_) return Match::kNo;
+  if (!filter_key_.empty() && !is_meant_by(key, filter_key_)) return Match::kNo;
   const std::string_view name = engine.descriptions().name_of(key);
   if (!may_begin_with(name, filter_.prefix) ||
       !(filter_.search.matches_all() || has_match(engine, lock_index, name)))
@@ -165,7 +165,8 @@ void LockLook::copy_holders(const Engine& engine, std::uint32_t lock_index, std:
                         .address = session.peer,
                         .description = keep(engine.ledger().description_of(claim)),
                         .kept_until_ns = stored != nullptr ? stored->stored.until_ns : 0,
-                        .is_suspended = stored != nullptr && stored->is_suspended()});
+                        .is_suspended = stored != nullptr && stored->is_suspended(),
+                        .priority = engine.ledger().priority_of(at)});
   }
   entry.holder_count = holders_.size() - entry.holder_first;
 }
@@ -188,7 +189,8 @@ void LockLook::copy_waiters(const Engine& engine, std::uint32_t lock_index, std:
          .client_life = life_of(engine, session),
          .waited_us = now_us - claim.since_us,
          .address = session.peer,
-         .description = keep(engine.descriptions().of_session(claim.session, session.id))});
+         .description = keep(engine.descriptions().of_session(claim.session, session.id)),
+         .priority = engine.ledger().priority_of(at)});
     at = locks.next_waiter(at);
   }
   entry.waiter_count = waiters_.size() - entry.waiter_first;

@@ -19,7 +19,7 @@ namespace driftlock {
 
 // Selects locks; an unset field matches all.
 struct LockFilter {
-  std::string key{};     // one lock, by its whole name
+  std::string key{};     // see is_meant_by()
   std::string prefix{};  // of the name
   ClaimSearch search{};  // matches a holder or a waiter
   std::optional<std::uint16_t> namespace_id{};
@@ -51,6 +51,7 @@ class LockLook final : public EngineTask {
     Text description;
     Nanoseconds kept_until_ns = 0;  // 0: it is not kept
     bool is_suspended = false;
+    std::uint8_t priority = 0;
   };
   struct Waiter {
     std::uint64_t client_id = 0;
@@ -59,6 +60,7 @@ class LockLook final : public EngineTask {
     std::uint32_t waited_us = 0;    // modulo 2^32
     Endpoint address;
     Text description;
+    std::uint8_t priority = 0;
   };
   struct Entry {
     std::uint16_t namespace_id = 0;
@@ -71,7 +73,7 @@ class LockLook final : public EngineTask {
     Text full_name;                // if it is longer than the key, and known
     std::size_t holder_first = 0;  // in holders()
     std::size_t holder_count = 0;
-    std::size_t waiter_first = 0;  // in waiters(), in order of arrival
+    std::size_t waiter_first = 0;  // in waiters(), in the queue's order
     std::size_t waiter_count = 0;
 
     [[nodiscard]] const char* mode(const Holder& holder) const;

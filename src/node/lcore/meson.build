@@ -1,4 +1,5 @@
 node_lcore_lib = static_library('driftlock_node_lcore',
+  'election_survey.cpp',
   'lock_look.cpp',
   'port_check.cpp',
   'queue_survey.cpp',

@@ -21,7 +21,7 @@ inline void answered(const Session& session, std::span<const std::uint8_t> name,
   const std::uint64_t token = reply.token;
   const std::int64_t lease_end_ns = reply.lease_end_ns;
   const auto status = static_cast<std::uint32_t>(reply.status);
-  const bool acquires = reply.op == wire::Op::kAcquire || reply.op == wire::Op::kAcquireGroup;
+  const bool acquires = wire::acquires_one(reply.op) || reply.op == wire::Op::kAcquireGroup;
   if (acquires && reply.status == wire::Status::kOk) {
     DTRACE_PROBE6(driftlock, grant, session.client_id, session.id, key, key_length, token,
                   lease_end_ns);

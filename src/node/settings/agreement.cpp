@@ -46,6 +46,8 @@ std::string digest_of_keys(std::vector<ClientKey> keys) {
     for (const SecretKey& former : key.former_keys) text << ' ' << format_key(former);
     text << ' ' << key.quotas.sessions_max << ' ' << key.quotas.locks_max << ' '
          << key.quotas.acquires_per_second_max;
+    if (key.ranks != RankRights{})
+      text << ' ' << int{key.ranks.priority_max} << ' ' << key.ranks.may_ask_to_yield;
     write_rights(text, key.access);
   }
   return digest_text(text.str());
@@ -60,6 +62,7 @@ std::string digest_of_rules(const std::string& rules) {
          << each.id << ' ' << each.fence << ' ' << each.locks_max << ' ' << each.sessions_max << ' '
          << each.acquires_per_second_max << ' ' << each.hold_max_ms << ' ' << each.spares_silent
          << ' ' << static_cast<int>(each.prediction);
+    if (each.has_strict_priorities) text << " strict";
     if (each.total_locks_max != 0 || each.total_kept_max != 0)  // earlier releases have neither
       text << ' ' << each.total_locks_max << ' ' << each.total_kept_max;
   }

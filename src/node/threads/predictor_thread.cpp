@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "src/node/findings/finding_words.hpp"
+#include "src/node/lcore/election_survey.hpp"
 #include "src/node/log/log.hpp"
 
 namespace driftlock {
@@ -152,6 +153,7 @@ void PredictorThread::run(const std::stop_token& stopping) {
     const auto now = std::chrono::steady_clock::now();
     if (now >= next_score) {
       score();
+      leaderless_.set(count_leaderless(lcores_));
       next_score = now + std::chrono::nanoseconds(interval_ns_);
       if (predictor_ && now >= next_survey) {
         survey();

@@ -58,6 +58,7 @@ class PredictorThread {
   void start();
   void stop();
   [[nodiscard]] PredictorReport report() const;
+  [[nodiscard]] std::uint64_t leaderless() const { return leaderless_.read(); }
   // Scans the sessions now, with the scores of a report.
   [[nodiscard]] std::vector<ClientFinding> findings(const PredictorReport& report) const {
     return find_findings(lcores_, report.worst, report.mode, began_);
@@ -96,6 +97,7 @@ class PredictorThread {
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;
   PredictorReport report_;  // guarded by mutex_
+  Counter leaderless_;      // see count_leaderless()
   std::jthread thread_;
 };
 

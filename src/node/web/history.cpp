@@ -22,7 +22,7 @@ History::Totals History::totals(const NodeView& view) {
       return results[static_cast<std::size_t>(status)].read();
     });
   };
-  for (const wire::Op op : {wire::Op::kAcquire, wire::Op::kAcquireGroup}) {
+  for (const wire::Op op : {wire::Op::kAcquire, wire::Op::kAcquireGroup, wire::Op::kAcquireItem}) {
     sum.grants += count(op, wire::Status::kOk);
     for (std::size_t status = 0; status < wire::kStatusCount; ++status) {
       const auto result = static_cast<wire::Status>(status);

@@ -161,6 +161,8 @@ void write_occupancy(MetricWriter& out, const NodeView& view) {
             sum_of(lcores, &EngineGauges::holders));
   out.gauge("driftlock_waiters", "Claims that wait for a lock.",
             sum_of(lcores, &EngineGauges::waiters));
+  out.gauge("driftlock_elections_leaderless", "Locks for which candidates wait while nobody leads.",
+            view.predictor.leaderless());
   out.gauge("driftlock_pooled_claims", "Waiters and further holders of shared locks.",
             sum_of(lcores, &EngineGauges::pooled_claims));
   out.gauge("driftlock_pooled_claims_limit",

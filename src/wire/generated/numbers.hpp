@@ -25,6 +25,10 @@ inline constexpr std::size_t kOpsSentMax = 12;
 inline constexpr std::size_t kKeyBytesMax = 64;
 // The most locks in a group.
 inline constexpr std::size_t kGroupKeysMax = 16;
+// The highest priority of a wait.
+inline constexpr std::uint8_t kPriorityMax = 100;
+// The most items that one request for an item of a pool lists.
+inline constexpr std::size_t kItemsMax = 4096;
 // The longest description of a client.
 inline constexpr std::size_t kDescriptionBytesMax = 240;
 // The longest value of a lock.
@@ -135,8 +139,10 @@ enum class Op : std::uint8_t {
   kGetValue = 27,
   // lists the locks of a namespace that are in use. ListRequest, ListReply
   kList = 28,
+  // takes any free item of a pool, or waits for one. AcquireItemRequest, ItemReply
+  kAcquireItem = 29,
 };
-inline constexpr std::size_t kOpCount = 29;
+inline constexpr std::size_t kOpCount = 30;
 
 // How a lock is held.
 enum class Mode : std::uint8_t {
@@ -265,6 +271,8 @@ inline constexpr std::uint32_t kResumesHolds = 1U << 13;
 inline constexpr std::uint32_t kAwaitsReclaims = 1U << 14;
 // with the status `cookie`: the answer has a pass, and may have the slot map
 inline constexpr std::uint32_t kMapsAtOpen = 1U << 15;
+// the node accepts priorities, the flag `asks_yield`, and the operation `acquire_item`
+inline constexpr std::uint32_t kRanksWaits = 1U << 16;
 
 // The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and
 // `names_in_key` apply.
@@ -280,6 +288,8 @@ inline constexpr std::uint8_t kOwnHold = 1U << 3;
 inline constexpr std::uint8_t kWaitedBefore = 1U << 4;
 // the first 64 bytes of a group's names are in `key`
 inline constexpr std::uint8_t kNamesInKey = 1U << 5;
+// while the acquire waits, holders of a lower priority are asked to step down
+inline constexpr std::uint8_t kAsksYield = 1U << 6;
 // if the acquire has to wait, it is answered `parked`
 inline constexpr std::uint8_t kMayPark = 1U << 7;
 
@@ -293,10 +303,14 @@ inline constexpr std::uint8_t kUsedInAdvance = 1U << 1;
 inline constexpr std::uint8_t kHeldNoMore = 1U << 2;
 // the work under the lock was killed, or has ended with an error. Only the history uses this
 inline constexpr std::uint8_t kFailed = 1U << 3;
+// the work was stopped because the lease was about to end. Only the history uses this
+inline constexpr std::uint8_t kGivenUp = 1U << 4;
 // with `grant_again`: the client does not take an early grant from a lane for one of a former owner
 inline constexpr std::uint8_t kKnowsLanes = 1U << 5;
 // the client accepts an early grant of this lock in the answer
 inline constexpr std::uint8_t kGrantAgain = 1U << 6;
+// a leader steps down because its check has failed. Only the history uses this
+inline constexpr std::uint8_t kCheckFailed = 1U << 7;
 
 // The flags of a reclaim.
 // the hold's lease has run out, so its ticket alone does not prove it

@@ -120,6 +120,13 @@ inline constexpr std::array<OperationRow, kOpCount> kOperations{{
      .takes_more = true,
      .right = Right::kWatch},
     {.op = Op::kList, .name = "list", .takes_more = true, .right = Right::kWatch},
+    {.op = Op::kAcquireItem,
+     .name = "acquire item",
+     .uses_slot = true,
+     .names_lock = true,
+     .may_wait = true,
+     .takes_more = true,
+     .right = Right::kByMode},
 }};
 
 }  // namespace driftlock::wire

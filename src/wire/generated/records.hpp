@@ -183,6 +183,15 @@ struct [[gnu::packed, gnu::may_alias]] GroupName {
 };
 static_assert(sizeof(GroupName) == 4);
 
+// Items whose names differ only by the number at their end. The name of the first follows.
+struct [[gnu::packed, gnu::may_alias]] ItemRun {
+  // 0 ends the list
+  std::uint8_t name_length = 0;
+  // how many items follow the first, each with the next number
+  std::uint16_t followers = 0;
+};
+static_assert(sizeof(ItemRun) == 3);
+
 // One lock of a granted group. A More record has 5 of them, and the rest of its body is 0.
 struct [[gnu::packed, gnu::may_alias]] Grant {
   std::uint64_t token = 0;

@@ -48,6 +48,28 @@ struct [[gnu::packed, gnu::may_alias]] GrantReply {
 };
 static_assert(sizeof(GrantReply) == 96);
 
+// `ok` to an acquire_item. A MovedGrantReply with a token has these two fields too.
+struct [[gnu::packed, gnu::may_alias]] ItemReply {
+  Op op = Op::kNone;
+  Status status = Status::kOk;
+  std::uint8_t slot = kNoSlot;
+  Mode mode = Mode::kExclusive;
+  std::uint32_t sequence = 0;
+  std::uint64_t token = 0;
+  std::int64_t lease_end_ns = 0;
+  std::int64_t term_ns = 0;
+  std::array<std::uint8_t, 8> reserved_32{};
+  // the item's place in the request's list, from 0
+  std::uint16_t item = 0;
+  // the end of the item's key
+  std::uint16_t suffix = 0;
+  std::array<std::uint8_t, 36> reserved_44{};
+  std::uint64_t ticket = 0;
+  std::array<std::uint8_t, 4> reserved_88{};
+  std::uint32_t map_version = 0;
+};
+static_assert(sizeof(ItemReply) == 96);
+
 // `queued` or `not_ready`.
 struct [[gnu::packed, gnu::may_alias]] WaitReply {
   Op op = Op::kNone;
@@ -240,7 +262,9 @@ struct [[gnu::packed, gnu::may_alias]] QueryReply {
   std::int64_t lease_end_ns = 0;
   // 1: the newest holder's lease has run out, and the holder may still resume
   std::uint8_t is_suspended = 0;
-  std::array<std::uint8_t, 7> reserved_25{};
+  // 1: a client that is not suspect waits for the lock, or for its pool
+  std::uint8_t has_healthy_waiter = 0;
+  std::array<std::uint8_t, 6> reserved_26{};
   std::uint32_t holders = 0;
   std::uint32_t waiters = 0;
   std::array<std::uint8_t, 16> reserved_40{};

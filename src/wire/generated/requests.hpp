@@ -37,8 +37,9 @@ using HoldRequest = RequestFor<Op::kNone, HoldFields>;
 
 // Takes a lock.
 struct [[gnu::packed, gnu::may_alias]] AcquireFields {
-  // 1: the client is a candidate in an election, so a long wait is normal
-  std::uint8_t stands_by = 0;
+  // twice the priority, plus 1 if the client is a candidate in an election, whose long wait is
+  // normal
+  std::uint8_t standing = 0;
   // semaphore: the permits wanted
   std::uint16_t permits = 0;
   // semaphore: its size, 1 to 65534, the same in every request
@@ -53,7 +54,7 @@ using AcquireRequest = RequestFor<Op::kAcquire, AcquireFields>;
 
 // An acquire or a group that waited at an earlier incarnation of the node.
 struct [[gnu::packed, gnu::may_alias]] RepeatedWaitFields {
-  std::uint8_t stands_by = 0;
+  std::uint8_t standing = 0;
   std::uint16_t permits = 0;
   std::uint16_t permits_max = 0;
   std::uint64_t wait_ns = 0;
@@ -65,7 +66,7 @@ using RepeatedWaitRequest = RequestFor<Op::kAcquire, RepeatedWaitFields>;
 
 // An acquire that was parked, and is now called.
 struct [[gnu::packed, gnu::may_alias]] ParkedAcquireFields {
-  std::uint8_t stands_by = 0;
+  std::uint8_t standing = 0;
   std::uint16_t permits = 0;
   std::uint16_t permits_max = 0;
   std::uint64_t wait_ns = 0;
@@ -88,6 +89,19 @@ struct [[gnu::packed, gnu::may_alias]] AcquireGroupFields {
 };
 static_assert(sizeof(AcquireGroupFields) == 21);
 using AcquireGroupRequest = RequestFor<Op::kAcquireGroup, AcquireGroupFields>;
+
+// Takes an item of the pool that `key` names. Its flags and its bytes from 16 on are those of an
+// exclusive acquire. The More records have one byte with its `standing`, and then an ItemRun for
+// each run of items.
+struct [[gnu::packed, gnu::may_alias]] AcquireItemFields {
+  std::uint8_t more_count = 0;
+  std::array<std::uint8_t, 4> reserved_12{};
+  // as in an AcquireRequest
+  std::uint64_t wait_ns = 0;
+  std::array<std::uint8_t, 8> reserved_24{};
+};
+static_assert(sizeof(AcquireItemFields) == 21);
+using AcquireItemRequest = RequestFor<Op::kAcquireItem, AcquireItemFields>;
 
 // Gives a lock back. Lock, session and token must match.
 struct [[gnu::packed, gnu::may_alias]] ReleaseFields {

@@ -13,6 +13,8 @@ OPS_MAX = 14
 OPS_SENT_MAX = 12
 KEY_BYTES_MAX = 64
 GROUP_KEYS_MAX = 16
+PRIORITY_MAX = 100
+ITEMS_MAX = 4096
 DESCRIPTION_BYTES_MAX = 240
 VALUE_BYTES_MAX = 1024
 KEPT_S_MAX = 2592000
@@ -56,6 +58,7 @@ KEEPS_LOCKS = 1 << 12
 RESUMES_HOLDS = 1 << 13
 AWAITS_RECLAIMS = 1 << 14
 MAPS_AT_OPEN = 1 << 15
+RANKS_WAITS = 1 << 16
 
 # The flags of an acquire. In a request for a group of locks, only `own_hold`, `waited_before` and `names_in_key` apply.
 TAKE_OVER = 1 << 0
@@ -64,6 +67,7 @@ RESIZES = 1 << 2
 OWN_HOLD = 1 << 3
 WAITED_BEFORE = 1 << 4
 NAMES_IN_KEY = 1 << 5
+ASKS_YIELD = 1 << 6
 MAY_PARK = 1 << 7
 
 # The flags of a release. In a KeepRequest, only `used_in_advance` applies.
@@ -71,8 +75,10 @@ OVERLONG = 1 << 0
 USED_IN_ADVANCE = 1 << 1
 HELD_NO_MORE = 1 << 2
 FAILED = 1 << 3
+GIVEN_UP = 1 << 4
 KNOWS_LANES = 1 << 5
 GRANT_AGAIN = 1 << 6
+CHECK_FAILED = 1 << 7
 
 # The flags of a reclaim.
 RESUMES = 1 << 0
@@ -128,6 +134,7 @@ class Op(enum.IntEnum):
     SET_VALUE = 26
     GET_VALUE = 27
     LIST = 28
+    ACQUIRE_ITEM = 29
 
 
 class Mode(enum.IntEnum):
@@ -407,7 +414,7 @@ class AcquireRequest(NamedTuple):
     sequence: int = 0
     namespace_id: int = 0
     key_length: int = 0
-    stands_by: int = 0
+    standing: int = 0
     permits: int = 0
     permits_max: int = 0
     wait_ns: int = 0
@@ -435,7 +442,7 @@ class RepeatedWaitRequest(NamedTuple):
     sequence: int = 0
     namespace_id: int = 0
     key_length: int = 0
-    stands_by: int = 0
+    standing: int = 0
     permits: int = 0
     permits_max: int = 0
     wait_ns: int = 0
@@ -463,7 +470,7 @@ class ParkedAcquireRequest(NamedTuple):
     sequence: int = 0
     namespace_id: int = 0
     key_length: int = 0
-    stands_by: int = 0
+    standing: int = 0
     permits: int = 0
     permits_max: int = 0
     wait_ns: int = 0
@@ -503,6 +510,32 @@ class AcquireGroupRequest(NamedTuple):
     @classmethod
     def unpack(cls, data: bytes, at: int = 0) -> "AcquireGroupRequest":
         values = list(ACQUIRE_GROUP_REQUEST_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
+ACQUIRE_ITEM_REQUEST_LAYOUT = struct.Struct("<BBBBIHBB4xQ8x64s")
+
+
+class AcquireItemRequest(NamedTuple):
+    """Takes an item of the pool that `key` names. Its flags and its bytes from 16 on are those of an exclusive acquire.
+    The More records have one byte with its `standing`, and then an ItemRun for each run of items."""
+    op: int = Op.ACQUIRE_ITEM
+    flags: int = 0
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    namespace_id: int = 0
+    key_length: int = 0
+    more_count: int = 0
+    wait_ns: int = 0
+    key: bytes = b""
+
+    def pack(self) -> bytes:
+        return ACQUIRE_ITEM_REQUEST_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "AcquireItemRequest":
+        values = list(ACQUIRE_ITEM_REQUEST_LAYOUT.unpack_from(data, at))
         return cls._make(values)
 
 
@@ -1052,6 +1085,34 @@ class GrantReply(NamedTuple):
         return cls._make(values)
 
 
+ITEM_REPLY_LAYOUT = struct.Struct("<BBBBIQqq8xHH36xQ4xI")
+
+
+class ItemReply(NamedTuple):
+    """`ok` to an acquire_item. A MovedGrantReply with a token has these two fields too."""
+    op: int = Op.NONE
+    status: Status = Status.OK
+    slot: int = NO_SLOT
+    mode: int = Mode.EXCLUSIVE
+    sequence: int = 0
+    token: int = 0
+    lease_end_ns: int = 0
+    term_ns: int = 0
+    item: int = 0
+    suffix: int = 0
+    ticket: int = 0
+    map_version: int = 0
+
+    def pack(self) -> bytes:
+        return ITEM_REPLY_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "ItemReply":
+        values = list(ITEM_REPLY_LAYOUT.unpack_from(data, at))
+        values[1] = Status(values[1])
+        return cls._make(values)
+
+
 WAIT_REPLY_LAYOUT = struct.Struct("<BBBBI16xqII40xQII")
 
 
@@ -1283,7 +1344,7 @@ class CancelReply(NamedTuple):
         return cls._make(values)
 
 
-QUERY_REPLY_LAYOUT = struct.Struct("<BBBBIQqB7xII16xQQqQII")
+QUERY_REPLY_LAYOUT = struct.Struct("<BBBBIQqBB6xII16xQQqQII")
 
 
 class QueryReply(NamedTuple):
@@ -1297,6 +1358,7 @@ class QueryReply(NamedTuple):
     newest_token: int = 0
     lease_end_ns: int = 0
     is_suspended: int = 0
+    has_healthy_waiter: int = 0
     holders: int = 0
     waiters: int = 0
     previous_change: int = 0
@@ -1587,6 +1649,23 @@ class GroupName(NamedTuple):
     @classmethod
     def unpack(cls, data: bytes, at: int = 0) -> "GroupName":
         values = list(GROUP_NAME_LAYOUT.unpack_from(data, at))
+        return cls._make(values)
+
+
+ITEM_RUN_LAYOUT = struct.Struct("<BH")
+
+
+class ItemRun(NamedTuple):
+    """Items whose names differ only by the number at their end. The name of the first follows."""
+    name_length: int = 0
+    followers: int = 0
+
+    def pack(self) -> bytes:
+        return ITEM_RUN_LAYOUT.pack(*self)
+
+    @classmethod
+    def unpack(cls, data: bytes, at: int = 0) -> "ItemRun":
+        values = list(ITEM_RUN_LAYOUT.unpack_from(data, at))
         return cls._make(values)
 
 

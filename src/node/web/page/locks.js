@@ -8,7 +8,7 @@ const HOLDERS_SHOWN = 50;
 function who(claimant) {
   const known = [claimant.who, claimant.address].filter(Boolean).join(", ");
   const kept = claimant.kept_for ? `, kept for: ${claimant.kept_for}` : claimant.kept_until_ns ? ", kept" : "";
-  return `${claimant.name}${known ? ` (${known})` : ""}${kept}`;
+  return `${claimant.name}${known ? ` (${known})` : ""}${kept}${claimant.priority ? `, priority ${claimant.priority}` : ""}`;
 }
 
 // As the command prints them: control and direction characters could disguise a name.
@@ -17,11 +17,11 @@ const escaped = (text) => text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029\ufef
   return found === "\n" ? "\\n" : found < "\x80" ? `\\x${digits.slice(2)}` : `\\u${digits}`;
 });
 
-const label_of = (lock) => `${lock.namespace_name ?? lock.namespace}:${escaped(lock.key)}`;
+const label_of = (lock) => `${lock.namespace_name ?? lock.namespace}:${escaped(lock.pool ? `${lock.pool},${lock.item}` : lock.key)}`;
 
 function link_to(lock) {
   const link = element("a", { text: label_of(lock), className: "key" });
-  link.href = address_of({ lock: lock.key, namespace: String(lock.namespace), at: current_view().at });
+  link.href = address_of({ lock: lock.pool ?? lock.key, namespace: String(lock.namespace), at: current_view().at });
   return link;
 }
 
@@ -77,12 +77,23 @@ export function show_holders(answer, is_filtered) {
     "There are more holds: narrow the search, or open a lock.");
 }
 
+// A pool is shown as one lock, with the holders of its items.
+function as_one(locks) {
+  const items = locks.filter((lock) => lock.pool);
+  if (!items.length) return locks[0];
+  const holders = items.flatMap((lock) => lock.holders.map((holder) => ({ ...holder, item: escaped(lock.item) })));
+  const { namespace, namespace_name, node, pool } = items[0];
+  const queue = locks.flatMap((lock) => lock.queue ?? []);
+  const waiters = locks.reduce((sum, lock) => sum + lock.waiters, 0);
+  return { namespace, namespace_name, node, key: pool, mode: "pool", holders, queue, waiters };
+}
+
 /**
  * @param {any} answer To `holders` with `key` and `queues`.
  * @param {import("./address.js").View} view
  */
 export function show_lock(answer, view) {
-  const lock = answer.locks?.[0] ?? { namespace: view.namespace, key: view.lock, holders: [], waiters: 0 };
+  const lock = as_one(answer.locks ?? []) ?? { namespace: view.namespace, key: view.lock, holders: [], waiters: 0 };
   const { holders, queue = [], holder_count = holders.length } = lock;
   set_text(by_id("lock-name"), label_of(lock));
   facts(by_id("lock-facts"), [
@@ -92,7 +103,7 @@ export function show_lock(answer, view) {
   const part = (shown, total) => ({ ...answer, truncated: shown < total });
   const first = (shown, total) => `These are the first ${count(shown)} of ${count(total)}.`;
   listing("lock-holders", part(holders.length, holder_count),
-    [...HOLDER_COLUMNS, ...(lock.permits_max ? [["permits", (row) => row.permits, "number"]] : [])],
+    [...(lock.mode === "pool" ? [["item", (row) => row.item]] : []), ...HOLDER_COLUMNS, ...(lock.permits_max ? [["permits", (row) => row.permits, "number"]] : [])],
     holders.map((holder) => ({ ...holder, id: holder.token })), "Nobody holds it.", first(holders.length, holder_count));
   listing("lock-queue", part(queue.length, queue.length && lock.waiters), [
     ["place", (row) => row.place, "number"], ["waiter", who, "who"], ["for", (row) => duration(row.waited_ms * 1e6), "number"],

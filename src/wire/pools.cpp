@@ -1,0 +1,171 @@
+#include "src/wire/pools.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <format>
+#include <utility>
+
+#include "src/wire/slots.hpp"
+
+namespace driftlock {
+namespace {
+
+constexpr std::string_view kHexDigits = "0123456789abcdef";
+
+struct NumberedRun {
+  std::string_view first;
+  std::size_t followers = 0;
+
+  // The number is in the last nine digits at most.
+  [[nodiscard]] std::size_t stem_length() const {
+    const std::size_t digits = first.size() - (first.find_last_not_of("0123456789") + 1);
+    return first.size() - std::min<std::size_t>(digits, 9);
+  }
+  [[nodiscard]] std::size_t number_in(std::string_view name) const {
+    std::size_t number = 0;
+    std::from_chars(name.data() + stem_length(), name.data() + name.size(), number);
+    return number;
+  }
+  // Its number has at least as many digits as the first. Empty if it would be too long.
+  [[nodiscard]] KeyText at(std::size_t index) const {
+    KeyText name;
+    if (first.size() > kItemNameBytesMax) return name;
+    if (index == 0) {
+      name.append(first);
+      return name;
+    }
+    std::array<char, 20> digits;
+    const std::string_view number(
+        digits.begin(), std::to_chars(digits.begin(), digits.end(), number_in(first) + index).ptr);
+    name.append(first.substr(0, stem_length()));
+    while (name.view().size() + number.size() < first.size()) name.append("0");
+    name.append(number);
+    return name;
+  }
+};
+
+// False at the end of the list.
+bool take_item_run(std::string_view& bytes, NumberedRun& run) {
+  if (bytes.size() < sizeof(wire::ItemRun)) return false;
+  const auto head = wire::load<wire::ItemRun>(reinterpret_cast<const std::uint8_t*>(bytes.data()));
+  if (head.name_length == 0 || head.name_length > bytes.size() - sizeof(head)) return false;
+  run = {bytes.substr(sizeof(head), head.name_length), head.followers};
+  bytes.remove_prefix(sizeof(head) + head.name_length);
+  return true;
+}
+
+// Empty if the name is good.
+std::string flaw_of_item(std::string_view pool, const std::string& item) {
+  if (item.empty() || item.contains(',') || item.contains('\0'))
+    return "an item's name is not empty, and has no comma or zero byte";
+  if (pool.size() + item.size() <= kItemNameBytesMax) return "";
+  return std::format("the names of a pool and its item have {} bytes together at most, not {}",
+                     kItemNameBytesMax, pool.size() + item.size());
+}
+
+}  // namespace
+
+std::optional<ItemKey> ItemKey::parse(std::string_view key) {
+  const std::size_t end = key.size() - kItemSuffixBytes;
+  if (key.size() <= kItemSuffixBytes || key[end] != '~') return std::nullopt;
+  const std::size_t comma = key.rfind(',');
+  if (comma == 0 || comma >= end - 1 || key.find_first_not_of(kHexDigits, end + 1) < key.size())
+    return std::nullopt;
+  ItemKey parsed{key.substr(0, comma), key.substr(comma + 1, end - comma - 1)};
+  std::from_chars(key.data() + end + 1, key.data() + key.size(), parsed.suffix, 16);
+  return parsed;
+}
+
+KeyText ItemKey::text() const {
+  KeyText key;
+  for (const std::string_view part : {pool, std::string_view(","), item, std::string_view("~")})
+    key.append(part);
+  for (const unsigned shift : {12U, 8U, 4U, 0U})
+    key.append(kHexDigits.substr(unsigned{suffix} >> shift & 15U, 1));
+  return key;
+}
+
+bool is_meant_by(std::string_view key, std::string_view name) {
+  if (!key.starts_with(name)) return false;
+  const std::optional<ItemKey> item = ItemKey::parse(key);
+  return key == name ||
+         (item && (item->pool == name || key.size() == name.size() + kItemSuffixBytes));
+}
+
+// All 65,535 numbers miss the slot with a probability of 10^-28.
+std::uint16_t suffix_of_item(const LockKey& pool, std::string_view item) {
+  const std::uint16_t slot = slot_of(pool);
+  ItemKey key{as_text(pool.key), item, 1};
+  while (key.suffix < UINT16_MAX && slot_of({pool.namespace_id, key.text().bytes()}) != slot)
+    ++key.suffix;
+  return key.suffix;
+}
+
+std::expected<std::string, std::string> ItemList::encode(std::string_view pool,
+                                                         std::vector<std::string> items) {
+  std::ranges::sort(items, {}, [](std::string_view item) { return std::pair(item.size(), item); });
+  items.erase(std::ranges::unique(items).begin(), items.end());
+  if (items.empty() || items.size() > wire::kItemsMax) {
+    return std::unexpected(
+        std::format("a pool has 1 to {} items, not {}", wire::kItemsMax, items.size()));
+  }
+  for (const std::string& item : items) {
+    if (const std::string flaw = flaw_of_item(pool, item); !flaw.empty())
+      return std::unexpected(flaw);
+  }
+  std::string bytes;
+  for (std::size_t first = 0, end = 1; first < items.size(); first = end++) {
+    const NumberedRun run{items[first]};
+    while (end < items.size() && run.at(end - first).view() == items[end]) ++end;
+    bytes.append_range(std::bit_cast<std::array<char, sizeof(wire::ItemRun)>>(wire::ItemRun{
+        static_cast<std::uint8_t>(run.first.size()), static_cast<std::uint16_t>(end - first - 1)}));
+    bytes += run.first;
+  }
+  if (bytes.size() <= kItemListBytesMax) return bytes;
+  return std::unexpected(
+      std::format("the items of a pool take {} bytes at most, not {}; names that end in "
+                  "consecutive numbers count as one",
+                  kItemListBytesMax, bytes.size()));
+}
+
+std::optional<ItemList> ItemList::check(std::string_view bytes, std::size_t pool_bytes) {
+  std::string_view rest = bytes;
+  for (NumberedRun run; take_item_run(rest, run);) {
+    const std::size_t longest = run.at(run.followers).view().size();
+    if (longest == 0 || pool_bytes + longest > kItemNameBytesMax || run.first.contains(','))
+      return std::nullopt;
+  }
+  const ItemList list(bytes.substr(0, bytes.size() - rest.size()));
+  const bool fits = list.size() <= wire::kItemsMax && list.bytes_.size() <= kItemListBytesMax;
+  return list.size() != 0 && fits ? std::optional(list) : std::nullopt;
+}
+
+std::size_t ItemList::size() const {
+  std::size_t count = 0;
+  std::string_view rest = bytes_;
+  for (NumberedRun run; take_item_run(rest, run);) count += 1 + run.followers;
+  return count;
+}
+
+KeyText ItemList::at(std::size_t index) const {
+  std::string_view rest = bytes_;
+  for (NumberedRun run; take_item_run(rest, run); index -= 1 + run.followers) {
+    if (index <= run.followers) return run.at(index);
+  }
+  return {};
+}
+
+std::optional<std::uint16_t> ItemList::index_of(std::string_view item) const {
+  std::size_t before = 0;
+  std::string_view rest = bytes_;
+  for (NumberedRun run; take_item_run(rest, run); before += 1 + run.followers) {
+    if (item.size() < run.first.size()) continue;
+    const std::size_t index =
+        run.followers == 0 ? 0 : run.number_in(item) - run.number_in(run.first);
+    if (index <= run.followers && run.at(index).view() == item)
+      return static_cast<std::uint16_t>(before + index);
+  }
+  return std::nullopt;
+}
+
+}  // namespace driftlock
