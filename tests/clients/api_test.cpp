@@ -3,6 +3,8 @@
 
 #include <driftlock.hpp>
 #include <future>
+#include <optional>
+#include <set>
 #include <shared_mutex>
 #include <thread>
 
@@ -56,6 +58,23 @@ TEST_F(Api, ScopedLocksInEitherOrderExcludeThreads) {
   thread.join();
   ASSERT_EQ(tokens.size(), 100U);
   for (std::size_t i = 1; i < tokens.size(); ++i) EXPECT_LT(tokens[i - 1], tokens[i]);
+}
+
+TEST_F(Api, AHigherPriorityGetsTheItemOfALowerOne) {
+  std::optional<held_lock> low = service.lock("gpus", {.any_of = {"gpu9", "gpu10"}});
+  const held_lock high = service.lock("gpus", {.priority = 9, .any_of = {"gpu9", "gpu10"}});
+  const std::string item = low->item();
+  EXPECT_EQ((std::set{item, high.item()}), (std::set<std::string>{"gpu9", "gpu10"}));
+  std::jthread waiter([&] {
+    EXPECT_EQ(other.lock("gpus", {.priority = 5, .ask_to_yield = true, .any_of = {"gpu9", "gpu10"}})
+                  .item(),
+              item);
+  });
+  while (!low->should_step_down()) std::this_thread::sleep_for(10ms);
+  EXPECT_FALSE(high.should_step_down());
+  low.reset();
+  EXPECT_TRUE(
+      throws("comma", [&] { static_cast<void>(service.lock("gpus", {.any_of = {"a,b"}})); }));
 }
 
 TEST_F(Api, AKeptLockOutlivesItsConnection) {

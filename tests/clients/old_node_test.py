@@ -4,6 +4,7 @@ usage: WORK=DIR [CLIENTS=a,b] old_node_test.py DRIFTLOCKD DRIFTLOCK
 """
 import concurrent.futures
 import os
+import unittest
 
 from harness import KEY, until
 from service import driftlock, run_cases
@@ -57,6 +58,20 @@ def case_each_feature(service) -> None:
     journal, clients = Journal(service), os.getenv("CLIENTS", ",".join(CLIENTS)).split(",")
     with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
         list(pool.map(lambda client: check(service, journal, client), clients))
+
+
+def case_no_priority_is_sent_to_an_old_node(service) -> None:
+    service.start()
+    with PathWithoutFeature(protocol.RANKS_WAITS) as path:
+        for words in ["--priority", "1"], ["--any-of", "0"]:
+            line = service.command_line(1, "run", "job", *words, "--", "true")
+            line[line.index("--server") + 1] = path.address
+            refused = service.spawn(line)
+            assert refused.wait() == 125 and "too old" in refused.output, refused.output
+        client = service.client(path.address, pure_python=True)
+        with unittest.TestCase().assertRaisesRegex(driftlock.Refused, "too old"):
+            client.lock("job", priority=1, wait=60)
+        client.lock("job").release()
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ type Option func(*wish) error
 
 type wish struct {
 	claim
+	rank
 	holdMaxNs int64
 	standsBy  bool
 	resizes   bool
@@ -134,6 +135,8 @@ func (c *Client) acquire(ctx context.Context, o *operation, names []string, opti
 		switch wanted, err = c.wishOf(name, options); {
 		case err != nil:
 			return nil, err
+		case wanted.checkRank(o.op) != nil:
+			return nil, wanted.checkRank(o.op)
 		case among(wanted.claim, o.claims...):
 			return nil, fmt.Errorf("%q is in the group twice", name)
 		case wanted.mode == modeSemaphore && o.op == opAcquireGroup:
@@ -143,13 +146,17 @@ func (c *Client) acquire(ctx context.Context, o *operation, names []string, opti
 		}
 		o.claims, o.standsBy, o.resizes = append(o.claims, wanted.claim), wanted.standsBy, wanted.resizes
 	}
-	if ctx.Err() != nil {
+	if o.rank = wanted.rank; ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	var locks []*Lock
 	err = c.run(ctx, o, func() {
 		for i, h := range o.holds {
-			locks = append(locks, newLock(c, names[i], h, wanted.holdMaxNs))
+			name := names[i]
+			if o.items != "" {
+				name = h.claim.key
+			}
+			locks = append(locks, newLock(c, name, h, wanted.holdMaxNs))
 		}
 	})
 	if err == nil && o.op == opAcquire {

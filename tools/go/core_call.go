@@ -25,6 +25,7 @@ type call struct {
 	names    []lockName
 	hashes   []int // see sortedHashes
 	waits    bool
+	items    string // such an acquire is sent as an acquire_item
 
 	isInFlight     bool
 	slot           uint8
@@ -40,6 +41,7 @@ type call struct {
 	isCancelled    bool
 	awaitsCancel   bool     // its final answer counts only after that of its cancel
 	queuedNs       int64    // when the node queued it, by the node's clock
+	itemKey        string   // of the item whose token is in granted
 	granted        []uint64 // for each name, the token that an answer has revealed, or 0
 }
 
@@ -63,17 +65,34 @@ func (c *call) noteGrants(r reply) {
 			}
 		}
 	case r.status == statusOK:
-		c.granted[0] = r.token
+		c.noteGrant(r.token, r)
 	case r.status == statusWrongOwner && decodeRedirectReply(r.record[:]).owner == 0:
-		c.granted[0] = firstOf(decodeMovedGrantReply(r.record[:]).movedToken, c.granted[0])
+		c.noteGrant(decodeMovedGrantReply(r.record[:]).movedToken, r)
 	}
+}
+
+func (c *call) noteGrant(token uint64, r reply) {
+	if c.granted[0] = firstOf(token, c.granted[0]); token != 0 && c.items != "" {
+		c.itemKey = grantedKey(c.names[0].key, c.items, r)
+	}
+}
+
+func (c *call) namesAnItemOf(pool lockName) bool {
+	for _, name := range c.names {
+		if itsPool, _ := splitItemKey(name.key); pool == (lockName{name.namespace, itsPool}) {
+			return true
+		}
+	}
+	return false
 }
 
 // excludes tells whether a later call must wait for this one's answer. Datagrams overtake each other: a late reclaim
 // would bring a released hold back, and an early try would meet the client's own former hold.
 func (c *call) excludes(later *call) bool {
 	changesAHold := c.isCancelled || !(acquires(c.op) || c.op == opRecall || isUnnumbered(c.op) || c.queuedNs != 0)
-	if changesAHold && later.op != opPlace {
+	if changesAHold && later.items != "" {
+		return c.namesAnItemOf(later.names[0])
+	} else if changesAHold && later.op != opPlace {
 		return c.sharesAName(later)
 	}
 	return false

@@ -19,7 +19,7 @@ type hold struct {
 	reclaim    *batch      // may be nil
 	wasShown   bool        // a reclaim was sent, so a node other than that of place may have it
 	isUsed     bool        // the program has got it
-	isOverlong bool        // its longest hold is over
+	endFlag    uint8       // tells the history why it is released
 	hasEnded   bool
 	user       any    // what the program has of it; may be nil
 	onStepDown func() // may be nil

@@ -78,7 +78,7 @@ func (k *locking) endChanges(h *hold) {
 
 // maySend returns false if the operation has to wait, or has been finished.
 func (k *locking) maySend(o *operation) bool {
-	if o.op == opAcquire {
+	if o.op == opAcquire && o.rank == (rank{}) {
 		if h := k.early.take(o.claims[0]); h != nil {
 			k.handOut(o, []*hold{h})
 			return false
@@ -132,8 +132,8 @@ func (k *locking) request(o *operation, waitNs int64) *request {
 		if r.flags = flagHeldNoMore; o.onDone != nil && k.early.expect(o.hold) {
 			r.flags |= flagGrantAgain | flagKnowsLanes
 		}
-		if o.hold != nil && o.hold.isOverlong {
-			r.flags |= flagOverlong
+		if o.hold != nil {
+			r.flags |= o.hold.endFlag
 		}
 	}
 	return r
@@ -145,8 +145,14 @@ func newAcquire(o *operation, waitNs int64) *request {
 		r = newGroup(o.claims, waitNs)
 	} else {
 		fields := acquireRequest{permits: r.permits, permitsMax: r.permitsMax, waitNs: uint64(waitNs)}
-		if o.standsBy {
-			fields.standsBy = 1
+		if fields.standing = 2 * o.priority; o.standsBy {
+			fields.standing++
+		}
+		if o.asksToYield {
+			r.flags |= flagAsksYield
+		}
+		if o.items != "" {
+			r.body = append([]byte{fields.standing}, o.items...)
 		}
 		if r.add(fields); o.resizes {
 			r.flags |= flagResizes
@@ -194,6 +200,8 @@ func (k *locking) takeGrants(o *operation, l *link, r reply) {
 	for i, c := range o.claims {
 		if o.op == opAcquireGroup {
 			r.grant = r.member(i)
+		} else if o.items != "" {
+			c.key = grantedKey(c.key, o.items, r)
 		}
 		if granted[i] = k.holds.granted(c, r.grant, l, r); granted[i] == nil || r.token == 0 {
 			return
@@ -220,7 +228,9 @@ func (k *locking) handOut(o *operation, granted []*hold) {
 func (k *locking) cleanUp(o *operation, c *call, r reply) {
 	for i, token := range c.granted {
 		if token != 0 && k.holds.byToken[token] == nil {
-			k.submit(&operation{op: opRelease, claims: o.claims[i : i+1], argument: token})
+			granted := o.claims[i]
+			granted.key = firstOf(c.itemKey, granted.key)
+			k.submit(&operation{op: opRelease, claims: []claim{granted}, argument: token})
 		}
 	}
 	if c.op == opConvert && r.status == statusOK && o.hold.hasEnded {

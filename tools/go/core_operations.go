@@ -23,6 +23,7 @@ type operation struct {
 	node       netip.AddrPort // whom to ask, if no lock is named
 	standsBy   bool           // acquire: as a candidate in an election
 	resizes    bool           // acquire: a semaphore in use with another size gets this one
+	rank                      // acquire
 	token      uint64         // with argument and text, the fields of a textRequest; or a former life
 	text       string
 	onDone     func()
@@ -169,7 +170,7 @@ func (s *operations) send(o *operation) {
 		return
 	}
 	isEarly := s.env.nowNs < o.waitUntilNs
-	c := &call{op: o.op, waits: isEarly && o.op != opQuery, prepare: func() *request { return s.prepare(o) }}
+	c := &call{op: o.op, items: o.items, waits: isEarly && o.op != opQuery, prepare: func() *request { return s.prepare(o) }}
 	c.onAnswer = func(r reply) { s.answered(o, attempt{l, c}, r) }
 	for _, each := range o.claims {
 		c.names = append(c.names, each.name())
@@ -184,6 +185,10 @@ func (s *operations) send(o *operation) {
 }
 
 func (s *operations) prepare(o *operation) *request {
+	if o.rank != (rank{}) && o.attempt.link.session.features&featureRanksWaits == 0 {
+		s.finish(o, &reply{status: statusBadVersion})
+		return nil
+	}
 	if o.attempt.call.records == nil { // a poll that was refused has had no effect
 		o.sendings++
 	}

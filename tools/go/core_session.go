@@ -71,6 +71,9 @@ func (s *session) start(c *call, r *request, slot uint8) {
 		c.sequence = s.sequences[noSlot]
 	}
 	r.op, r.slot, r.sequence, c.startedNs = c.op, slot, c.sequence, s.env.nowNs
+	if c.items != "" {
+		r.op = opAcquireItem
+	}
 	if c.records, c.isConfirmed = r.encode(), false; mayWait(c.op) || c.op == opRenew {
 		r.addSalt(c.records, s.env.drawSalt())
 	}

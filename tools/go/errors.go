@@ -65,7 +65,7 @@ var meanings = map[Status]string{
 	ErrNotReady:     "the node is not ready: leases from before its start may still run",
 	ErrDeadlock:     "another holder waits for the same upgrade: one of the two must unlock",
 	ErrQuota:        "the quota of this client or namespace is used up",
-	ErrOldNode:      "the node is too old for this client: upgrade it to 0.2.0 or later",
+	ErrOldNode:      "the node is too old for this client, or for priorities and pools: upgrade it",
 	ErrNotStored:    "the node has not stored it",
 	ErrTooLong:      "the lock cannot be kept for so long",
 }

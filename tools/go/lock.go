@@ -67,7 +67,9 @@ func (l *heldLock) logLoss(cause string) {
 func (l *heldLock) checkLimit() {
 	leftNs := l.limitNs - l.client.core.env.nowNs
 	if leftNs <= 0 {
-		l.hold.isOverlong = !l.isTold
+		if !l.isTold {
+			l.hold.endFlag = flagOverlong
+		}
 		if l.cancel(); !l.hold.hasEnded {
 			l.logLoss("its longest hold is over")
 		}
@@ -92,7 +94,8 @@ func (l *Lock) Extend() error {
 	return nil
 }
 
-// StepDown is closed if a node expects this program to fail soon, and another waits. Then finish, and call Unlock.
+// StepDown is closed if a waiter of a higher priority asks for the lock, or if a node expects this program to fail soon
+// and another waits. Then finish, and call Unlock.
 func (l *Lock) StepDown() <-chan struct{} { return l.stepDown }
 
 func (l *Lock) shouldStepDown() bool {

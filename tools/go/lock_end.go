@@ -38,6 +38,7 @@ func (l *heldLock) leftNs() int64 {
 	}
 	if l.cancel(); !isOver && nowNs < least(untilNs, l.limitNs) && l.client.config.ResumeWithin == 0 {
 		l.logLoss("its lease is about to end")
+		l.hold.endFlag = flagGivenUp
 		l.endAfterGrace()
 	}
 	return 0

@@ -40,6 +40,23 @@ func TestModes(t *testing.T) {
 	equal(t, cause(c.TryLock(background, "pool", Permits(1, 3))), nil)
 }
 
+func TestAHigherPriorityGetsTheItemOfALowerOne(t *testing.T) {
+	c, gpus := connect(t), AnyOf("gpu10", "gpu9", "gpu9")
+	low, high := must(c.Lock(background, "gpus", gpus)), must(c.Lock(background, "gpus", gpus, Priority(9)))
+	equal(t, map[string]bool{low.Item(): true, high.Item(): true}, map[string]bool{"gpu9": true, "gpu10": true})
+	equal[error](t, cause(c.TryLock(background, "gpus", gpus)), ErrBusy)
+	go func() {
+		<-low.StepDown()
+		low.Unlock()
+	}()
+	next := must(connect(t).Lock(background, "gpus", gpus, Priority(5), AskToYield()))
+	equal(t, []any{next.Item(), high.shouldStepDown()}, []any{low.Item(), false})
+	equal(t, next.SetValue(background, "mine"), nil)
+	for _, wrong := range []Option{AnyOf(), AnyOf("a,b"), AnyOf(strings.Repeat("x", 55)), Priority(101), AskToYield()} {
+		equal(t, cause(c.TryLock(background, "free", wrong)) != nil, true)
+	}
+}
+
 func TestMoreWaitersThanRequestSlots(t *testing.T) {
 	c := connect(t)
 	var last atomic.Uint64

@@ -67,6 +67,10 @@ func newProgram(secret string, n []int64) *program {
 
 func (p *program) submit(n []int64, claims []string) {
 	o := &operation{op: uint8(n[1]), waitNs: n[2], patienceNs: n[3], hold: p.holds[uint64(n[4])]}
+	o.standsBy, o.priority, o.asksToYield = n[5]%2 == 1, uint8(n[5]/2), n[6] == 1
+	if last := len(claims) - 1; !strings.Contains(claims[last], ",") {
+		o.items, claims = string(must(hex.DecodeString(claims[last]))), claims[:last]
+	}
 	if o.hold == nil && !acquires(o.op) {
 		o.hold = &hold{hasEnded: true}
 	}
@@ -103,6 +107,8 @@ func (p *program) done(number int64, o *operation) {
 	}
 	if fmt.Fprintln(toSimulator, words...); isTextRequest(o.op) && o.reply != nil && o.reply.op != 0 {
 		fmt.Fprintf(toSimulator, "told %x %x\n", o.reply.record, o.reply.body)
+	} else if o.items != "" && o.holds != nil {
+		fmt.Fprintln(toSimulator, "item", o.holds[0].claim.key)
 	}
 }
 
@@ -110,7 +116,7 @@ func (p *program) turn(nowNs int64, verb string, words []string) {
 	c := p.core
 	switch c.setTime(nowNs); verb {
 	case "submit":
-		p.submit(numbers(words[:5]), words[5:])
+		p.submit(numbers(words[:7]), words[7:])
 	case "store":
 		p.store(numbers(words[:5]), words[5:])
 	case "receive":

@@ -26,7 +26,16 @@ export interface ClientOptions {
   reportHeap?: boolean;
 }
 
-export interface LockOptions {
+export interface RankOptions {
+  /** 0 to 100; a higher one is served first. */
+  priority?: number;
+  /** Holders of a lower priority are asked to step down. */
+  askToYield?: boolean;
+  /** Makes the name that of a pool. The lock is whichever of these items is free: see `Lock.item`. */
+  anyOf?: readonly string[];
+}
+
+export interface LockOptions extends RankOptions {
   mode?: LockMode;
   /** Does not wait: a busy lock gives `null`. */
   ifAvailable?: boolean;
@@ -50,7 +59,7 @@ export interface LockOptions {
 
 export type GroupOptions = Pick<LockOptions, "mode" | "ifAvailable" | "signal" | "grace">;
 
-export interface LeadOptions {
+export interface LeadOptions extends RankOptions {
   /** Ends the candidacy, and aborts the leader's `lock.signal`. */
   signal?: AbortSignal;
   /** What watchers get as the lock's value, such as the leader's address. */
@@ -62,6 +71,8 @@ export interface LeadOptions {
 
 export interface Lock extends AsyncDisposable {
   readonly name: string;
+  /** With `anyOf`: the item that was granted. */
+  readonly item: string | undefined;
   readonly mode: LockMode;
   /** The fencing token, which rises with every grant. */
   readonly token: bigint;
@@ -71,7 +82,7 @@ export interface Lock extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** How long the lock is sure to be held without another renewal. */
   readonly remaining: number;
-  /** Whether a node expects this program to fail soon, and another client waits. */
+  /** Whether a waiter of a higher priority asks for the lock, or a node expects this program to fail soon. */
   readonly shouldStepDown: boolean;
   /** Waits while the lock is suspended. True if it is held, with the same token; false if it is lost. */
   awaitResume(): Promise<boolean>;

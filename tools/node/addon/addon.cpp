@@ -1,5 +1,6 @@
 // libdriftlock for Node.js; ../lib/addon.d.ts declares these functions. None of them blocks. An
 // acquire and a release use the library's callbacks, and each other call gets a thread.
+#include <array>
 #include <system_error>
 #include <thread>
 #include <vector>
@@ -135,6 +136,14 @@ napi_value acquire(Arguments& given) {
   options.stands_by = given.take_integer<int>();
   options.resizes = given.take_integer<int>();
   options.grace_ns = given.take_duration_ns();
+  options.priority = given.take_integer<int>();
+  options.ask_to_yield = given.take_integer<int>();
+  const std::string listed = given.take_string();  // each item ends with a zero byte
+  std::vector<const char*> items;
+  for (std::size_t at = 0; at < listed.size(); at = listed.find('\0', at) + 1)
+    items.push_back(&listed[at]);
+  options.any_of = items.empty() ? nullptr : items.data();
+  options.any_of_count = items.size();
   auto* const asked = new SessionCall{call, session};  // on_grant() owns it
   const std::uint64_t operation =
       driftlock_acquire_start(session.get(), name.data(), name.size(), &options, on_grant, asked);
@@ -228,6 +237,11 @@ napi_value try_resume(Arguments& given) {
 
 napi_value remaining_ms(Arguments& given) {
   return given.number(static_cast<double>(driftlock_remaining_ns(take_lock(given))) / 1e6);
+}
+
+napi_value item(Arguments& given) {
+  std::array<char, DRIFTLOCK_ITEM_SIZE> name{};
+  return given.string({name.data(), driftlock_item(take_lock(given), name.data())});
 }
 
 napi_value should_step_down(Arguments& given) {
@@ -393,6 +407,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   add<is_lost>(env, exports, "isLost");
   add<try_resume>(env, exports, "tryResume");
   add<remaining_ms>(env, exports, "remainingMs");
+  add<item>(env, exports, "item");
   add<should_step_down>(env, exports, "shouldStepDown");
   add<extend>(env, exports, "extend");
   add<keep>(env, exports, "keep");

@@ -10,7 +10,8 @@ export interface Addon {
     term: number, timeout: number, lockDelay: number, resumeWithin: number, earlyGrants: number): void;
   close(call: number, session: Session, releasesAll: number): void;
   acquire(call: number, session: Session, name: string, mode: number, permits: number, size: number, wait: number,
-    holdMin: number, holdMax: number, standsBy: number, resizes: number, grace: number): bigint;
+    holdMin: number, holdMax: number, standsBy: number, resizes: number, grace: number, priority: number,
+    asksToYield: number, items: string): bigint;
   acquireGroup(call: number, session: Session, mode: number, wait: number, count: number, ...names: string[]): Stop;
   convert(call: number, hold: Hold, mode: number): Stop;
   decline(hold: Hold): void;
@@ -19,6 +20,7 @@ export interface Addon {
   cancel(session: Session, operation: bigint): void;
   release(call: number, hold: Hold): void;
   token(hold: Hold): bigint;
+  item(hold: Hold): string;
   isHeld(hold: Hold): boolean;
   isLost(hold: Hold): boolean;
   tryResume(hold: Hold): boolean;

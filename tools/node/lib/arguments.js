@@ -8,6 +8,7 @@ const LOCK_DELAY_MAX = 60000;
 const MODES = ["exclusive", "shared"];
 const SEMAPHORE = 2;
 const GROUP_MAX = 16;
+const PRIORITY_MAX = 100;
 // Only a limited wait covers the storing of a least hold. The signal is the real limit; this is 30 years.
 const UNTIL_ABORT = 1e12;
 const RUNS_LATER = "a generator would run after the release: iterate it within the callback, or let it acquire() the lock";
@@ -63,6 +64,16 @@ function integer(what, given, least, most) {
   throw new RangeError(`${what} must be an integer from ${least} to ${most}, not ${given}`);
 }
 
+/**
+ * Each item ends with a zero byte.
+ * @param {unknown} given
+ */
+function itemList(given) {
+  if (given === undefined) return "";
+  if (!Array.isArray(given) || given.length === 0) throw new TypeError("anyOf must be an array of at least one string");
+  return Array.from(given, (item) => `${text("an item", item ?? null)}\0`).join("");
+}
+
 /** @param {unknown} given */
 function bytes(given) {
   if (typeof given === "string" || given instanceof Uint8Array) return Buffer.from(given);
@@ -109,6 +120,7 @@ function dictionary(given) {
  */
 function lockRequest(name, options) {
   const { mode = "exclusive", ifAvailable, signal, steal, size, permits, resize, holdMin, holdMax, grace } = dictionary(options);
+  const { priority = 0, askToYield, anyOf } = dictionary(options);
   if (!MODES.includes(mode)) throw new TypeError(`mode must be "exclusive" or "shared", not "${mode}"`);
   abortSignal(signal);
   if (options && "timeout" in options) throw new TypeError("a request has no timeout: pass signal: AbortSignal.timeout(ms)");
@@ -117,6 +129,8 @@ function lockRequest(name, options) {
   if (size === undefined && permits !== undefined) throw new TypeError("permits needs the semaphore's size");
   if (size === undefined && resize) throw new TypeError("resize needs the semaphore's new size");
   if (Array.isArray(name) && (size || holdMin || holdMax)) throw new TypeError("a group has no size, holdMin or holdMax");
+  if (Array.isArray(name) && (priority || anyOf)) throw new TypeError("a group has no priority or anyOf");
+  if (askToYield && !priority) throw new TypeError("askToYield needs a priority above 0");
   if (size !== undefined && mode === "shared") throw new TypeError("a semaphore cannot be shared");
   return {
     names: Array.isArray(name) ? groupNames(name) : [lockName(name)],
@@ -130,6 +144,9 @@ function lockRequest(name, options) {
     holdMax: duration("holdMax", holdMax),
     grace: duration("grace", grace),
     resize: Boolean(resize),
+    priority: integer("priority", priority, 0, PRIORITY_MAX),
+    askToYield: Boolean(askToYield),
+    items: itemList(anyOf),
     signal,
     standsBy: false,
   };

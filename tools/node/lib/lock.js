@@ -47,6 +47,7 @@ class Lock {
   #request;
   #token;
   #name;
+  #item;
   #mode;
   #owner;
   /** @type {Set<() => void> | undefined} Each ends the wait of a conversion. */
@@ -72,6 +73,7 @@ class Lock {
     this.#hold = hold;
     this.#request = request;
     this.#name = name;
+    this.#item = request.items ? addon.item(hold) : undefined;
     this.#mode = request.mode;
     this.#token = addon.token(hold);
     this.#owner = owner;
@@ -81,6 +83,10 @@ class Lock {
 
   get name() {
     return this.#name;
+  }
+
+  get item() {
+    return this.#item;
   }
 
   get mode() {

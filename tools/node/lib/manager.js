@@ -92,8 +92,9 @@ class LockManager {
    */
   async lead(name, ...rest) {
     const [options, callback] = check.optionsAndCallback(rest);
-    const { signal, value, holdMax, grace = ELECTION_GRACE_MS } = check.dictionary(/** @type {import("../index.js").LeadOptions} */ (options));
-    const request = { ...check.lockRequest(check.lockName(name), { signal, holdMax, grace }), standsBy: true };
+    const given = check.dictionary(/** @type {import("../index.js").LeadOptions} */ (options));
+    const { signal, value, holdMax, grace = ELECTION_GRACE_MS, priority, askToYield, anyOf } = given;
+    const request = { ...check.lockRequest(check.lockName(name), { signal, holdMax, grace, priority, askToYield, anyOf }), standsBy: true };
     const acquire = async () => (await this.#acquire(request))[0];
     return lead(acquire, { signal, value: value === undefined ? value : check.bytes(value) }, (lock) => this.#work(callback, lock));
   }
@@ -263,14 +264,15 @@ class LockManager {
  * @param {ReturnType<typeof check.lockRequest>} request
  * @param {import("./calls.js").Listener} answered
  */
-function send(session, { names, isGroup, modeNumber, permits, size, wait, holdMin, holdMax, standsBy, resize, grace }, answered) {
+function send(session, request, answered) {
+  const { names, isGroup, modeNumber, permits, size, wait, holdMin, holdMax, standsBy, resize, grace, priority, askToYield, items } = request;
   if (isGroup) {
     const stop = listen((call) => addon.acquireGroup(call, session, modeNumber, wait, names.length, ...names), answered);
     return () => addon.stop(stop);
   }
   const operation = listen(
     (call) => addon.acquire(call, session, names[0], modeNumber, permits, size, wait, holdMin, holdMax,
-      Number(standsBy), Number(resize), grace),
+      Number(standsBy), Number(resize), grace, priority, Number(askToYield), items),
     answered,
   );
   return () => addon.cancel(session, operation);

@@ -263,6 +263,19 @@ test("a reader upgrades after the others, and a semaphore is resized", async () 
   assert.ok(await locks.request(pool, { size: 1 }, () => isFree(pool, { size: 2, resize: true })));
 });
 
+test("a higher priority gets the item of a lower one", async () => {
+  const [name, anyOf] = [randomUUID(), ["gpu9", "gpu10"]];
+  const [low, high] = [await locks.acquire(name, { anyOf }), await locks.acquire(name, { anyOf, priority: 9 })];
+  assert.deepEqual([[low.item, high.item].sort(), await isFree(name, { anyOf })], [["gpu10", "gpu9"], false]);
+  const next = other.lead(name, { anyOf, priority: 5, askToYield: true }, (lock) => lock.item);
+  await until(() => low.shouldStepDown);
+  assert.ok(low.held && !high.shouldStepDown);
+  await Promise.all([low.release(), next.then((item) => assert.equal(item, low.item))]);
+  await high.release();
+  await assert.rejects(locks.request(name, { anyOf: ["a,b"] }, never), /comma/);
+  await assert.rejects(locks.request(name, { anyOf: "ab" }, never), TypeError);
+});
+
 test("a leader competes again after a loss, and a watcher sees each", async () => {
   const name = randomUUID();
   const [resign, tokens] = [new AbortController(), []];

@@ -2,10 +2,13 @@
 
 import math
 import warnings
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from . import pools
 from .errors import WrongArgument
 from .names import NAME_BYTES_MAX, key_of_name
+from .protocol import PRIORITY_MAX
 from .wire import Mode
 
 FOREVER_NS = (1 << 63) - 1
@@ -72,18 +75,37 @@ class LockRequest(NamedTuple):
     hold_max_ns: int  # 0: no limit
     stands_by: bool
     resizes: bool
+    priority: int
+    asks_to_yield: bool
+    items: bytes  # see pools.py; empty unless `name` is a pool
+
+
+def item_names(any_of: Iterable[str] | None) -> tuple[str, ...] | None:
+    """Reads an iterator once, for a request that may be repeated."""
+    if any_of is None:
+        return None
+    items = tuple(any_of) if isinstance(any_of, Iterable) and not isinstance(any_of, str | bytes) else None
+    if items is None or not all(isinstance(item, str) for item in items):
+        raise WrongArgument(f'any_of is a list of texts, such as ["0", "1"], not {any_of!r:.80}')
+    return items
 
 
 def lock_request(key: str | bytes, wait: float | None, mode: Any = Mode.EXCLUSIVE, permits: Any = 0,
                  permits_max: Any = 0, hold: float | None = None, hold_max: float | None = None,
-                 stands_by: bool = False, resize: bool = False) -> LockRequest:
+                 stands_by: bool = False, resize: bool = False, priority: int = 0, ask_to_yield: bool = False,
+                 any_of: tuple[str, ...] | None = None) -> LockRequest:
     name, kind = name_bytes(key), lock_mode(mode)
     if resize and kind is not Mode.SEMAPHORE:
         raise WrongArgument("resize needs mode=\"semaphore\"")
+    if number(priority, PRIORITY_MAX, "a priority") == 0 and ask_to_yield:
+        raise WrongArgument("ask_to_yield needs a priority above 0")
+    if any_of is not None and kind is not Mode.EXCLUSIVE:
+        raise WrongArgument("an item of a pool is held exclusively")
     counts = _counts(permits, permits_max, kind) if kind is Mode.SEMAPHORE or permits or permits_max else (0, 0)
     return LockRequest(key, name, kind, duration_ns(wait, "wait"), *counts,
                        None if hold is None else duration_ns(hold, "hold"),
-                       0 if hold_max is None else duration_ns(hold_max, "hold_max"), stands_by, resize)
+                       0 if hold_max is None else duration_ns(hold_max, "hold_max"), stands_by, resize, priority,
+                       bool(ask_to_yield), b"" if any_of is None else pools.encode(name, any_of))
 
 
 def text_name(key: str) -> str:

@@ -12,7 +12,8 @@ from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from typing import Any, Self
 
 from . import clocks, custody, election, kept, least_hold, protocol, split_group, system, wire
-from .arguments import LockRequest, duration_ns, key_bytes, lock_mode, lock_request, name_bytes, number, text_name
+from .arguments import (LockRequest, duration_ns, item_names, key_bytes, lock_mode, lock_request, name_bytes, number,
+                        text_name)
 from .asker import Runner, current_runner
 from .asynchronous import AsyncRequest
 from .backend import Backend, Options
@@ -163,15 +164,19 @@ class Client:
 
     def lock(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE, permits: int = 0,
              permits_max: int = 0, hold: float | None = None, reentrant: bool = True, hold_max: float | None = None,
-             stands_by: bool = False, hold_min: float | None = None, resize: bool = False) -> Lock:
+             stands_by: bool = False, hold_min: float | None = None, resize: bool = False, priority: int = 0,
+             ask_to_yield: bool = False, any_of: Iterable[str] | None = None) -> Lock:
         """A Lock. `wait`: seconds, 0 tries, None or float("inf") waits for as long as it takes. `hold`: seconds for
         which it will be held, as far as known; else as learnt from earlier holds of this key. The thread, task or
         request that has it may take it again, unless it is not `reentrant`: then it waits for itself, too. After
         `hold_max` seconds without Lock.extend() it is lost, and released. If it `stands_by`, as a candidate in an
         election does, its long wait raises no alert. It stays taken for `hold_min` seconds after its grant, as by
-        Lock.keep(). With `resize`, a semaphore that is in use with another size gets `permits_max`."""
+        Lock.keep(). With `resize`, a semaphore that is in use with another size gets `permits_max`. A higher
+        `priority`, up to 100, is served first; with `ask_to_yield`, lower holders are asked to step down. With
+        `any_of`, the key names a pool, and the lock is whichever of these items is free: see Lock.item."""
         lock = self._lock(key, wait, reentrant, hold_min, mode=mode, permits=permits, permits_max=permits_max,
-                          hold=hold, hold_max=hold_max, stands_by=stands_by, resize=resize)
+                          hold=hold, hold_max=hold_max, stands_by=stands_by, resize=resize, priority=priority,
+                          ask_to_yield=ask_to_yield, any_of=item_names(any_of))
         lock._mark[None] = lock._reference  # no call follows, so no signal handler runs before a `with` takes it
         return lock
 
@@ -193,7 +198,7 @@ class Client:
             wait = self._open_within(least_hold.rest_of(deadline))
 
     def _take(self, request: LockRequest, reentrant: bool) -> Lock:
-        runner, grants = current_runner() if reentrant else None, self._custody.grants
+        runner, grants = current_runner() if reentrant and not request.items else None, self._custody.grants
         if runner is not None and request.mode != Mode.SEMAPHORE and (own := grants.own(request.name, runner)):
             if request.mode == Mode.EXCLUSIVE and own.mode == Mode.SHARED:
                 raise Refused(repr(request.key), Status.MODE_CONFLICT)  # an upgrade is Lock.convert()
@@ -213,12 +218,14 @@ class Client:
 
     def lock_async(self, key: str | bytes, *, wait: float | None = 0.0, mode: Mode | str = Mode.EXCLUSIVE,
                    permits: int = 0, permits_max: int = 0, hold: float | None = None, hold_max: float | None = None,
-                   stands_by: bool = False, hold_min: float | None = None, resize: bool = False) -> AsyncRequest:
+                   stands_by: bool = False, hold_min: float | None = None, resize: bool = False, priority: int = 0,
+                   ask_to_yield: bool = False, any_of: Iterable[str] | None = None) -> AsyncRequest:
         """The same for an event loop: `async with client.lock_async(key) as lock:`, or `await` it. It is not
         reentrant. Who waits and is cancelled has nothing."""
         return AsyncRequest(functools.partial(
             self._lock_async, key, wait, hold_min, mode=mode, permits=permits, permits_max=permits_max, hold=hold,
-            hold_max=hold_max, stands_by=stands_by, resize=resize))
+            hold_max=hold_max, stands_by=stands_by, resize=resize, priority=priority, ask_to_yield=ask_to_yield,
+            any_of=item_names(any_of)))
 
     async def _lock_async(self, key: str | bytes, wait: float | None, hold_min: float | None = None,
                           **terms: Any) -> Lock:
@@ -247,19 +254,23 @@ class Client:
     def locked(self, key: str, *, wait: float = math.inf, **options: Any) -> Locked:
         """`with client.locked("job"):` waits for the lock; `@client.locked("job")` makes a function run under it, and
         the coroutine, generator, context manager or future that it returns."""
-        return Locked(self, text_name(key), {**options, "wait": wait})
+        return Locked(self, text_name(key), {**options, "wait": wait, "any_of": item_names(options.get("any_of"))})
 
-    def lead(self, key: str, *, value: str | bytes = "", grace: float = 1.0,
-             hold_max: float | None = None) -> Iterator[Lock]:
+    def lead(self, key: str, *, value: str | bytes = "", grace: float = 1.0, hold_max: float | None = None,
+             priority: int = 0, ask_to_yield: bool = False, any_of: Iterable[str] | None = None) -> Iterator[Lock]:
         """Leader election: `for lead in client.lead("leader"):` runs its body each time this client leads. The body is
         to end when lead.still_held() is false. The loop ends where the body has ended by itself. While this client
-        leads, the lock has `value`, such as its address. The body has `grace` seconds to end."""
-        return election.Candidate(self, text_name(key), value, grace, hold_max).lead()
+        leads, the lock has `value`, such as its address. The body has `grace` seconds to end. The other
+        arguments are those of lock()."""
+        return election.Candidate(self, text_name(key), value, grace, hold_max=hold_max, priority=priority,
+                                  ask_to_yield=ask_to_yield, any_of=item_names(any_of)).lead()
 
-    def lead_async(self, key: str, *, value: str | bytes = "", grace: float = 1.0,
-                   hold_max: float | None = None) -> AsyncIterator[Lock]:
+    def lead_async(self, key: str, *, value: str | bytes = "", grace: float = 1.0, hold_max: float | None = None,
+                   priority: int = 0, ask_to_yield: bool = False,
+                   any_of: Iterable[str] | None = None) -> AsyncIterator[Lock]:
         """The same for an event loop: `async for lead in client.lead_async("leader"):`."""
-        return election.Candidate(self, text_name(key), value, grace, hold_max).lead_async()
+        return election.Candidate(self, text_name(key), value, grace, hold_max=hold_max, priority=priority,
+                                  ask_to_yield=ask_to_yield, any_of=item_names(any_of)).lead_async()
 
     def watch(self, key: str) -> Iterator[LockState]:
         """Who has a lock and with which value, at once and whenever that changes, without standing for it. `status` is

@@ -25,6 +25,7 @@ from .core.operation import Operation
 from .core.service_check import ServiceCheck
 from .keys import ClientKey
 from .path import Path, Spare
+from .protocol import GIVEN_UP, OVERLONG
 from .wire import Op, Status
 from .work import LAST_ANSWER_NS, NO_WORK, Work, work_of
 
@@ -107,7 +108,7 @@ class Share(weakref.ref[Any]):
             return
         if self.limit_ns != NEVER and self.limit_ns - self.work.grace_ns <= clocks.local_ns():
             self.limit_ns = min(self.limit_ns, clocks.local_ns())
-            self.acquire.holds[self.index].is_overlong = not self.was_told
+            self.acquire.holds[self.index].end_flag = GIVEN_UP if self.was_told else OVERLONG
         self.driver.post(self)
 
 

@@ -23,9 +23,9 @@ _FINAL = Status.DENIED, Status.MODE_CONFLICT, Status.BAD_REQUEST, Status.BAD_VER
 class Candidate:
     """One client's part in one election."""
 
-    def __init__(self, client: Any, key: str, value: str | bytes, grace: float, hold_max: float | None) -> None:
+    def __init__(self, client: Any, key: str, value: str | bytes, grace: float, **terms: Any) -> None:
         self._client, self._key, self._value = client, key, value_bytes(value)
-        self._options = {"wait": math.inf, "stands_by": True, "hold_max": hold_max}
+        self._options = {"wait": math.inf, "stands_by": True, **terms}
         self.grace_ns = min(duration_ns(grace, "grace"), _GRACE_NS_MAX)
         self._has_led = False
         self._lock: Lock | None = None

@@ -12,7 +12,7 @@ _MEANINGS = {
     Status.TIMEOUT: "it was not free in time",
     Status.FULL: "a table of the node is full",
     Status.BAD_REQUEST: "a group or a conversion cannot be a semaphore, and a group has no name twice",
-    Status.BAD_VERSION: "the node is too old for this client: upgrade it to 0.2.0 or later",
+    Status.BAD_VERSION: "the node is too old for this client, or for priorities and pools: upgrade it",
     Status.CLOCK_LOST: "the node does not know what time it is, and grants nothing new; "
                        "`driftlock clock` on the node's machine says why",
     Status.DENIED: "this key has no such right in this namespace; an operator sees its rights with "

@@ -10,7 +10,7 @@ import weakref
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
-from . import clocks, kept
+from . import clocks, kept, pools
 from .arguments import duration_ns, key_bytes, lock_mode
 from .custody import Enter, Mark, Record, current_user
 from .errors import DriftlockError, LockLost, Refused
@@ -55,6 +55,11 @@ class Lock:
         self._note_user()
         grant = self._grant
         return self._last_token if grant is None else grant.hold.token
+
+    @property
+    def item(self) -> str:
+        """Empty unless the lock is an item of a pool."""
+        return pools.split_key(key_bytes(self.key))[1].decode(errors="replace")
 
     def _left_ns(self) -> int:
         grant = self._grant
@@ -116,7 +121,8 @@ class Lock:
         self.check()
 
     def should_step_down(self) -> bool:
-        """Whether a node expects this program to fail soon, and another waits. Then finish, and release the lock."""
+        """Whether a waiter of a higher priority asks for the lock, or a node expects this program to fail soon and
+        another waits. Then finish, and release the lock."""
         grant = self._grant
         return grant is not None and grant.hold.should_step_down()
 

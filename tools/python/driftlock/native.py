@@ -4,7 +4,7 @@ import os
 import struct
 from typing import Any
 
-from . import green, protocol, wire
+from . import green, pools, protocol, wire
 from .addresses import parse_servers
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
@@ -17,6 +17,7 @@ from .state import LockInUse, LockState, lock_state, parse_listed
 from .wire import Mode, Op, Reply, Status
 
 _TERMS = struct.Struct("=qB")
+_RANK_TERMS = struct.Struct("=BBH")
 _TEXT_TERMS = struct.Struct("=QQHH")
 _HELD = struct.Struct("=QQqQQQQ")
 _CLOCK_RESIDUAL, _BEHAVIOUR_RESIDUAL = map(protocol.ReleaseReply._fields.index,
@@ -83,7 +84,11 @@ class _Member(_Hold):
 def _acquire(request: LockRequest, blocks: bool) -> bytes:
     head = question(Op.ACQUIRE, request.mode, blocks, 1, request.permits, request.permits_max, request.wait_ns,
                     min(request.hold_ns or 0, 1 << 62), len(request.name))
-    return head + request.name + _TERMS.pack(request.hold_max_ns, bool(request.stands_by) + 2 * bool(request.resizes))
+    flags, rank = bool(request.stands_by) + 2 * bool(request.resizes), b""
+    if request.priority or request.items:
+        flags |= 4
+        rank = _RANK_TERMS.pack(request.priority, request.asks_to_yield, len(request.items)) + request.items
+    return head + request.name + _TERMS.pack(request.hold_max_ns, flags) + rank
 
 
 def _text_question(asked: TextQuestion, blocks: bool) -> bytes:
@@ -147,6 +152,9 @@ class NativeBackend:
     def _lock_of(self, request: LockRequest, wrap: Wrap, call: Call, outcome: int) -> Lock:
         if outcome:
             raise _error(call, outcome, repr(request.key))
+        if request.items:
+            key = pools.granted_key(request.name, request.items, call.reply())
+            return wrap(Grant(_Hold(call, 0), key, request.mode), key.decode(errors="surrogateescape"))
         return wrap(Grant(_Hold(call, 0), request.name, request.mode), request.key)
 
     def lock(self, request: LockRequest, wrap: Wrap) -> Lock:

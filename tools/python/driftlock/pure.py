@@ -34,6 +34,14 @@ def _operation_of(asked: TextQuestion) -> Operation:
     return Operation(asked.op, (claim,), token=token, argument=asked.argument, text=asked.text)
 
 
+def _name_grant(grant: Grant, request: LockRequest, acquire: Operation) -> str | bytes:
+    """Returns the key of its Lock."""
+    if not request.items:
+        return request.key
+    grant.name = acquire.holds[0].claim.name[1]
+    return grant.name.decode(errors="surrogateescape")
+
+
 class PureBackend:
     def __init__(self, options: Options, connect_ns: int) -> None:
         self._namespace, self._patience_ns = options.namespace, options.patience_ns
@@ -69,7 +77,7 @@ class PureBackend:
         try:
             self._start(operation, shares=[grant.hold]).wait()
             self._check(operation, repr(request.key))
-            return wrap(grant, request.key)
+            return wrap(grant, _name_grant(grant, request, operation))
         except BaseException:  # an interrupt, too
             grant.hold.give_up()
             raise
@@ -79,7 +87,7 @@ class PureBackend:
         try:
             await self._start(operation, shares=[grant.hold]).wait_async()
             self._check(operation, repr(request.key))
-            return wrap(grant, request.key)
+            return wrap(grant, _name_grant(grant, request, operation))
         except BaseException:
             grant.hold.give_up()
             raise
@@ -187,7 +195,8 @@ class PureBackend:
         operation = Operation(Op.ACQUIRE, (self._claim(key, request.mode, request.permits, request.permits_max),),
                               wait_ns=request.wait_ns, full_name=b"" if key == request.name else request.name,
                               hold_ns=self._holds_ns.get(key, 0) if request.hold_ns is None else request.hold_ns,
-                              stands_by=request.stands_by, resizes=request.resizes)
+                              stands_by=request.stands_by, resizes=request.resizes, priority=request.priority,
+                              asks_to_yield=request.asks_to_yield, items=request.items)
         return operation, self._grant(request.name, operation, 0, request.hold_max_ns)
 
     def _start(self, operation: Operation, submit: Callable[[Operation], None] | None = None,

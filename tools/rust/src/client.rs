@@ -1,6 +1,12 @@
 use crate::{error::check, lock::nanoseconds, sys, Error, Lock, LockFuture, Mode, Result, Wait};
 use std::{
-    ffi::CString, mem, os::unix::ffi::OsStrExt, path::PathBuf, ptr, sync::Arc, time::Duration,
+    ffi::CString,
+    mem,
+    os::{raw::c_char, unix::ffi::OsStrExt},
+    path::PathBuf,
+    ptr::{self, NonNull},
+    sync::Arc,
+    time::Duration,
 };
 
 /// Where and how to connect. A setting that keeps its default comes from the environment
@@ -73,7 +79,20 @@ pub struct Client {
     grace: Option<Duration>,
     stands_by: bool,
     resizes: bool,
+    priority: u8,
+    asks_to_yield: bool,
+    items: Option<Arc<Items>>,
 }
+
+#[derive(Debug)]
+struct Items {
+    pointers: Vec<*const c_char>,
+    _names: Vec<CString>,
+}
+
+// SAFETY: the pointers refer to the names, and neither is changed.
+unsafe impl Send for Items {}
+unsafe impl Sync for Items {}
 
 fn c_string(field: &str, bytes: &[u8]) -> Result<CString> {
     CString::new(bytes).map_err(|_| Error::Invalid(format!("{field} contains a zero byte")))
@@ -145,6 +164,9 @@ impl Client {
             grace: None,
             stands_by: false,
             resizes: false,
+            priority: 0,
+            asks_to_yield: false,
+            items: None,
         })
     }
 
@@ -168,7 +190,12 @@ impl Client {
     }
 
     pub(crate) fn options(&self, mode: Mode, wait: Wait) -> sys::LockOptions {
+        let items = self.items.as_ref().map(|items| items.pointers.as_slice());
         sys::LockOptions {
+            priority: self.priority.into(),
+            ask_to_yield: self.asks_to_yield.into(),
+            any_of: items.map(|items| NonNull::from(items).cast()),
+            any_of_count: items.map_or(0, <[_]>::len),
             hold_max_ns: nanoseconds(self.hold_max),
             stands_by: self.stands_by.into(),
             hold_min_ns: nanoseconds(self.hold_min),
@@ -209,6 +236,38 @@ impl Client {
             resizes: true,
             ..self.clone()
         }
+    }
+
+    /// A clone whose waits for single locks pass those of a lower priority. It is 0 to 100.
+    pub fn with_priority(&self, priority: u8) -> Self {
+        Self {
+            priority,
+            ..self.clone()
+        }
+    }
+
+    /// A clone whose waits ask holders of a lower priority to step down; see [`Lock::step_down`].
+    pub fn asking_to_yield(&self) -> Self {
+        Self {
+            asks_to_yield: true,
+            ..self.clone()
+        }
+    }
+
+    /// A clone for which a name is that of a pool. Its lock is whichever of these items is free;
+    /// see [`Lock::item`].
+    pub fn any_of(&self, items: impl IntoIterator<Item = impl AsRef<str>>) -> Result<Self> {
+        let names = items
+            .into_iter()
+            .map(|item| c_string("an item", item.as_ref().as_bytes()))
+            .collect::<Result<Vec<_>>>()?;
+        Ok(Self {
+            items: Some(Arc::new(Items {
+                pointers: names.iter().map(|name| name.as_ptr()).collect(),
+                _names: names,
+            })),
+            ..self.clone()
+        })
     }
 
     /// A clone that waits as a candidate in an election: its long waits raise no alert.

@@ -139,7 +139,15 @@ impl Lock {
         Loss::new(self, false)
     }
 
-    /// Whether a node expects this program to fail soon, and another waits. Then finish, and unlock.
+    /// The lock's item, if it is of a pool; see [`Client::any_of`].
+    pub fn item(&self) -> Option<String> {
+        let mut name = [0; 64];
+        let length = unsafe { sys::driftlock_item(self.raw, &mut name) };
+        (length != 0).then(|| String::from_utf8_lossy(&name[..length]).into_owned())
+    }
+
+    /// Whether a waiter of a higher priority asks for the lock, or a node expects this program to
+    /// fail soon and another waits. Then finish, and unlock.
     pub fn should_step_down(&self) -> bool {
         unsafe { sys::driftlock_should_step_down(self.raw) != 0 }
     }

@@ -1,5 +1,8 @@
 //! The declarations of driftlock.h that this crate uses.
-use std::os::raw::{c_char, c_int, c_void};
+use std::{
+    os::raw::{c_char, c_int, c_void},
+    ptr::NonNull,
+};
 
 #[repr(C)]
 pub struct Client([u8; 0]);
@@ -70,6 +73,10 @@ pub struct LockOptions {
     pub hold_min_ns: i64,
     pub resizes: i64,
     pub grace_ns: i64,
+    pub priority: i32,
+    pub ask_to_yield: i32,
+    pub any_of: Option<NonNull<*const c_char>>,
+    pub any_of_count: usize,
 }
 
 #[repr(C)]
@@ -124,6 +131,7 @@ extern "C" {
     pub fn driftlock_report_usage(name: *const c_char, used: f64, limit: f64) -> c_int;
     pub fn driftlock_report_progress(within_ns: i64) -> c_int;
     pub fn driftlock_extend(lock: *const Lock) -> c_int;
+    pub fn driftlock_item(lock: *const Lock, item: &mut [u8; 64]) -> usize;
     pub fn driftlock_should_step_down(lock: *const Lock) -> c_int;
     pub fn driftlock_expected_wait(
         client: *mut Client,

@@ -222,3 +222,21 @@ fn a_kept_lock_outlives_its_client() -> Result<()> {
     assert_eq!(other.extend_kept(&handle, hour).err(), Some(Error::Lost));
     other.lock("kept/a").map(drop)
 }
+
+#[test]
+fn a_higher_priority_gets_the_item_of_a_lower_one() -> Result<()> {
+    let gpus = Client::from_env()?.any_of(["gpu9", "gpu10"])?;
+    let (low, high) = (gpus.lock("gpus")?, gpus.with_priority(9).lock("gpus")?);
+    let item = low.item();
+    assert!(item.is_some() && item != high.item());
+    assert_eq!(gpus.try_lock("gpus").err(), Some(Error::Busy));
+    let asker = gpus.with_priority(5).asking_to_yield();
+    let next = thread::spawn(move || block_on(asker.lock_async("gpus")));
+    block_on(low.step_down());
+    assert!(low.is_held() && !high.should_step_down());
+    drop(low);
+    assert_eq!(next.join().unwrap()?.item(), item);
+    let refused = gpus.any_of([""; 0])?.lock("gpus");
+    assert!(matches!(refused, Err(Error::Invalid(_))));
+    Ok(())
+}

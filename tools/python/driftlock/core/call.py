@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from .. import protocol, wire
+from .. import pools, protocol, wire
 from ..wire import Op, Reply, Status
 
 Name = tuple[int, bytes]  # namespace and key
@@ -69,6 +69,7 @@ class Call:
     on_answer: Callable[["Call", Reply], None] | None = None  # called with the final answer
     names: tuple[Name, ...] = ()
     waits: bool = False
+    items: bytes = b""  # such an acquire is sent as an acquire_item
     touches: set[Name] = field(init=False)  # `names`, or the locks of a reclaim
 
     slot: int | None = None  # None unless it is in flight
@@ -99,6 +100,10 @@ class Call:
         fields = dict(fields, op=self.op, slot=self.slot, sequence=self.sequence)
         if self.op == Op.ACQUIRE_GROUP:
             return bytes(wire.group_request(**fields))
+        if self.items:
+            more = wire.continued(bytes([fields["standing"]]) + self.items)
+            fields.update(op=Op.ACQUIRE_ITEM, standing=len(more) // protocol.RECORD_BYTES)  # `more_count` is there
+            return bytes(_record_type(self.op, fields)(key_length=len(fields["key"]), **fields).pack() + more)
         text, count = fields.pop("text", b""), fields.get("more_count", 0)
         more = wire.continued(text, count) if text or count else b""
         if more:
@@ -111,14 +116,20 @@ class Call:
             grants = zip(self.names, wire.parse_grants(self.more), strict=False)
             self.granted.update((name, token) for name, (token, _) in grants if token)
         elif self.op == Op.ACQUIRE and reply.status == Status.OK:
-            self.granted[self.names[0]] = reply.token
+            self.granted[self.granted_name(reply)] = reply.token
         elif self.op == Op.ACQUIRE and reply.status == Status.WRONG_OWNER:
             redirect = protocol.MovedGrantReply.unpack(reply.pack())
             if not redirect.owner and redirect.moved_token:
-                self.granted[self.names[0]] = redirect.moved_token
+                self.granted[self.granted_name(reply)] = redirect.moved_token
+
+    def granted_name(self, reply: Reply) -> Name:
+        namespace, key = self.names[0]
+        return namespace, pools.granted_key(key, self.items, reply.pack()) if self.items else key
 
     def excludes(self, later: "Call") -> bool:
         """Whether `later` must wait for this call's answer. Datagrams overtake each other: a late reclaim would bring
         a released hold back, and an early try would meet the client's own former hold."""
         changes_a_hold = self.is_cancelled or not (self.op in (Op.RECALL, *ACQUIRES) or self.queued_ns)
+        if changes_a_hold and later.items:
+            return any((namespace, pools.split_key(key)[0]) in later.touches for namespace, key in self.touches)
         return changes_a_hold and later.op != Op.PLACE and not self.touches.isdisjoint(later.touches)

@@ -41,7 +41,7 @@ class Hold:
     was_shown: bool = False  # a reclaim was sent, so a node other than that of `place` may have it
     has_ended: bool = False
     should_step_down: bool = False
-    is_overlong: bool = False  # its longest hold is over
+    end_flag: int = 0  # tells the history why it is released: OVERLONG or GIVEN_UP
 
 
 class Attachment:

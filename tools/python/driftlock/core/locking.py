@@ -68,7 +68,8 @@ class Locking:
 
     def may_send(self, operation: Operation) -> bool:
         op, hold = operation.op, operation.hold
-        if op == Op.ACQUIRE and (grant := self.early.take(operation.claims[0])):
+        is_plain = op == Op.ACQUIRE and not (operation.priority or operation.items)
+        if is_plain and (grant := self.early.take(operation.claims[0])):
             self._hand_out(operation, [grant])
             return False
         if op in ACQUIRES:
@@ -104,22 +105,24 @@ class Locking:
         elif op == Op.RELEASE:
             expects_grant = hold and operation.on_done and self.early.expect(hold)
             again = protocol.GRANT_AGAIN | protocol.KNOWS_LANES if expects_grant else 0
-            overlong = protocol.OVERLONG if hold and hold.is_overlong else 0
-            fields.update(flags=protocol.HELD_NO_MORE | again | overlong, client_time_ns=self._context.tai_ns)
+            ending = hold.end_flag if hold else 0
+            fields.update(flags=protocol.HELD_NO_MORE | again | ending, client_time_ns=self._context.tai_ns)
         return fields
 
     def _acquire_fields(self, operation: Operation, wait_ns: int) -> Fields:
         members = [claim.fields() for claim in operation.claims]
         fields = members[0] if operation.op == Op.ACQUIRE else {"members": members}
         fields.update(wait_ns=wait_ns, flags=protocol.OWN_HOLD)
-        if operation.stands_by and operation.op == Op.ACQUIRE:
-            fields.update(stands_by=1)
+        if operation.op == Op.ACQUIRE:
+            fields["standing"] = 2 * operation.priority + bool(operation.stands_by)
         if wait_ns and operation.queued_ns:
             fields.update(flags=protocol.OWN_HOLD | protocol.WAITED_BEFORE, waiting_since_ns=operation.queued_ns)
         elif operation.hold_ns:
             fields.update(predicted_release_ns=min(self._context.tai_ns + operation.hold_ns, NEVER))
         if operation.resizes:
             fields["flags"] |= protocol.RESIZES
+        if operation.asks_to_yield:
+            fields["flags"] |= protocol.ASKS_YIELD
         return fields
 
     def answered(self, operation: Operation, link: Link, call: Call, reply: Reply) -> None:
@@ -145,7 +148,8 @@ class Locking:
 
     def _take_grants(self, operation: Operation, link: Link, call: Call, reply: Reply) -> None:
         grants = [(reply.token, reply.ticket)] if operation.op == Op.ACQUIRE else wire.parse_grants(call.more)
-        holds = [hold for claim, grant in zip(operation.claims, grants, strict=False)
+        claims = [operation.claims[0]._replace(name=call.granted_name(reply))] if call.items else operation.claims
+        holds = [hold for claim, grant in zip(claims, grants, strict=False)
                  if (hold := self.holds.granted(claim, grant, link, reply))]
         if len(holds) < len(operation.claims):
             return
@@ -163,7 +167,8 @@ class Locking:
         self.operations.finish(operation, local_reply(Status.OK))
 
     def clean_up(self, operation: Operation, call: Call, reply: Reply) -> None:
-        for claim in operation.claims:
+        claims = [operation.claims[0]._replace(name=name) for name in call.granted] if call.items else operation.claims
+        for claim in claims:
             if (token := call.granted.get(claim.name)) and token not in self.holds.by_token:
                 self.submit(Operation(Op.RELEASE, (claim,), argument=token))
         hold = operation.hold

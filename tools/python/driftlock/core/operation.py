@@ -25,6 +25,9 @@ class Operation:
     node: Endpoint | None = None  # whom to ask, if no lock is named
     stands_by: bool = False  # acquire: as a candidate in an election
     resizes: bool = False  # acquire: a semaphore in use with another size gets this one
+    priority: int = 0  # acquire
+    asks_to_yield: bool = False  # acquire: holders of a lower priority are asked to step down
+    items: bytes = b""  # acquire: see pools.py; empty unless the claim names a pool
     token: int = 0  # with `argument` and `text`, the fields of a protocol.TextRequest; or a former life
     text: bytes = b""
     on_done: Callable[["Operation"], None] | None = None

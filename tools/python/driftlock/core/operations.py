@@ -7,7 +7,7 @@ import heapq
 import itertools
 from typing import Protocol
 
-from ..protocol import FROM_PLACE, MAY_PARK, WAITED_BEFORE
+from ..protocol import FROM_PLACE, MAY_PARK, RANKS_WAITS, WAITED_BEFORE
 from ..wire import Op, Reply, Status
 from .call import ASK_AGAIN, MAY_WAIT, UNNUMBERED, Call, Fields, local_reply
 from .context import MS, NEVER, Admission, Context
@@ -122,13 +122,17 @@ class Operations:
         waits = self._context.now_ns < operation.wait_until_ns
         names = () if operation.op in UNNUMBERED else tuple(claim.name for claim in operation.claims)
         operation.attempt = link, Call(operation.op, lambda: self._prepare(operation),
-                                       functools.partial(self._answered, operation, link), names, waits)
+                                       functools.partial(self._answered, operation, link), names, waits,
+                                       operation.items)
         link.ask(operation.attempt[1])
         self._wake(operation, operation.wait_until_ns if waits else NEVER)
 
-    def _prepare(self, operation: Operation) -> Fields:
+    def _prepare(self, operation: Operation) -> Fields | None:
         assert operation.attempt
-        call, until_ns = operation.attempt[1], operation.wait_until_ns
+        (link, call), until_ns = operation.attempt, operation.wait_until_ns
+        if (operation.priority or operation.items) and link.session and not link.session.features & RANKS_WAITS:
+            self.finish(operation, local_reply(Status.BAD_VERSION))
+            return None
         operation.sendings += not call.records  # a poll that was refused has had no effect
         left_ns = NEVER if until_ns == NEVER else max(until_ns - self._context.now_ns, 0)
         if not call.may_park:

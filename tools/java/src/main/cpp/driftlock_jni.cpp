@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "driftlock.h"
@@ -60,26 +61,29 @@ bool check_grant(JNIEnv* env, jclass native, int outcome) {
          outcome != DRIFTLOCK_CANCELLED && check(env, native, outcome);
 }
 
-// The order is that of LockOptions.numbers().
-driftlock_lock_options lock_options(JNIEnv* env, jlongArray given) {
-  std::array<jlong, 9> numbers{};
-  env->GetLongArrayRegion(given, 0, numbers.size(), numbers.data());
-  const auto [mode, permits, size, wait_ns, hold_min_ns, hold_max_ns, stands_by, resizes,
-              grace_ns] = numbers;
-  driftlock_lock_options options{};
-  options.size = sizeof(options);
-  options.exclude_own = 1;  // Java's threads are not the system's
-  options.mode = static_cast<int>(mode);
-  options.permits = static_cast<std::uint16_t>(permits);
-  options.permits_max = static_cast<std::uint16_t>(size);
-  options.wait_ns = wait_ns;
-  options.hold_min_ns = hold_min_ns;
-  options.hold_max_ns = hold_max_ns;
-  options.stands_by = stands_by;
-  options.resizes = resizes;
-  options.grace_ns = grace_ns;
-  return options;
-}
+class LockOptions : public driftlock_lock_options {
+ public:
+  // The order is that of LockOptions.numbers(). Each item ends with a zero byte.
+  LockOptions(JNIEnv* env, jlongArray given, jbyteArray items)
+      : driftlock_lock_options{}, names_(items != nullptr ? string_of(env, items) : "") {
+    std::array<jlong, 11> numbers{};
+    env->GetLongArrayRegion(given, 0, numbers.size(), numbers.data());
+    std::tie(mode, permits, permits_max, wait_ns, hold_min_ns, hold_max_ns, stands_by, resizes,
+             grace_ns, priority, ask_to_yield) = std::tuple_cat(numbers);
+    size = sizeof(driftlock_lock_options);
+    exclude_own = 1;  // Java's threads are not the system's
+    for (std::size_t at = 0; at < names_.size(); at = names_.find('\0', at) + 1)
+      items_.push_back(&names_[at]);
+    any_of = items_.empty() ? nullptr : items_.data();
+    any_of_count = items_.size();
+  }
+  LockOptions(const LockOptions&) = delete;
+  LockOptions& operator=(const LockOptions&) = delete;
+
+ private:
+  std::string names_;
+  std::vector<const char*> items_;
+};
 
 class UsingStop {
  public:
@@ -179,9 +183,10 @@ JNIEXPORT void Java_driftlock_Native_freeStop(JNIEnv*, jclass, jlong stop) {
 }
 
 JNIEXPORT jlong Java_driftlock_Native_acquire(JNIEnv* env, jclass native, jlong client,
-                                              jbyteArray name, jlongArray numbers, jlong stop) {
+                                              jbyteArray name, jlongArray numbers, jbyteArray items,
+                                              jlong stop) {
   const std::string key = string_of(env, name);
-  const driftlock_lock_options options = lock_options(env, numbers);
+  const LockOptions options(env, numbers, items);
   const UsingStop meanwhile(stop);
   driftlock_lock* lock = nullptr;
   check_grant(env, native,
@@ -190,12 +195,15 @@ JNIEXPORT jlong Java_driftlock_Native_acquire(JNIEnv* env, jclass native, jlong 
   return address_of(lock);
 }
 
-JNIEXPORT jlong Java_driftlock_Native_startAcquire(JNIEnv* env, jclass, jlong client,
-                                                   jbyteArray name, jlongArray numbers) {
+JNIEXPORT jlong Java_driftlock_Native_startAcquire(JNIEnv* env, jclass native, jlong client,
+                                                   jbyteArray name, jlongArray numbers,
+                                                   jbyteArray items) {
   const std::string key = string_of(env, name);
-  const driftlock_lock_options options = lock_options(env, numbers);
-  return static_cast<jlong>(driftlock_acquire_start(pointer<driftlock_client>(client), key.data(),
-                                                    key.size(), &options, nullptr, nullptr));
+  const LockOptions options(env, numbers, items);
+  const std::uint64_t operation = driftlock_acquire_start(
+      pointer<driftlock_client>(client), key.data(), key.size(), &options, nullptr, nullptr);
+  if (operation == 0 && items != nullptr) check(env, native, DRIFTLOCK_INVALID);
+  return static_cast<jlong>(operation);
 }
 
 JNIEXPORT void Java_driftlock_Native_cancel(JNIEnv*, jclass, jlong client, jlong operation) {
@@ -277,6 +285,11 @@ JNIEXPORT void Java_driftlock_Native_list(JNIEnv* env, jclass native, jlong clie
 
 JNIEXPORT jlong Java_driftlock_Native_token(JNIEnv*, jclass, jlong lock) {
   return static_cast<jlong>(driftlock_token(pointer<driftlock_lock>(lock)));
+}
+
+JNIEXPORT jbyteArray Java_driftlock_Native_item(JNIEnv* env, jclass, jlong lock) {
+  std::array<char, DRIFTLOCK_ITEM_SIZE> item{};
+  return bytes_of(env, {item.data(), driftlock_item(pointer<driftlock_lock>(lock), item.data())});
 }
 
 JNIEXPORT jboolean Java_driftlock_Native_isHeld(JNIEnv*, jclass, jlong lock) {

@@ -213,8 +213,8 @@ public final class Client implements AutoCloseable {
       return isInterruptible ? Threads.await(wait.result, wait::cancel) : Threads.join(wait.result);
     }
     byte[] key = Arguments.name(name);
-    LongFunction<Optional<Lease>> acquire = stop -> session.use(
-        client -> Lease.of(session, name, Native.acquire(client, key, options.numbers(waitNanos), stop)));
+    LongFunction<Optional<Lease>> acquire = stop -> session.use(client ->
+        Lease.of(session, name, Native.acquire(client, key, options.numbers(waitNanos), options.items(), stop)));
     return unlessClosed(isInterruptible ? Threads.callInterruptibly(acquire) : acquire.apply(0));
   }
 

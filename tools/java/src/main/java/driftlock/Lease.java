@@ -63,6 +63,11 @@ public final class Lease implements AutoCloseable {
     return name;
   }
 
+  /** Returns the lock's item, if it is of a pool and not released yet. Otherwise the text is empty. */
+  public String item() {
+    return read(held -> new String(Native.item(held), UTF_8), "");
+  }
+
   /** Returns the fencing token, which rises with every grant. Pass it to what the lock guards. */
   public long token() {
     setUnseen(false);
@@ -99,7 +104,7 @@ public final class Lease implements AutoCloseable {
     return Duration.ofNanos(isHeld() ? read(Native::remainingNanos, 0L) : 0);
   }
 
-  /** Returns whether a node expects this program to fail soon, and another client waits for the lock. */
+  /** Returns whether a waiter of a higher priority asks for the lock, or a node expects this program to fail soon. */
   public boolean shouldStepDown() {
     return read(Native::shouldStepDown, false);
   }

@@ -1,6 +1,10 @@
 package driftlock;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.time.Duration;
+import java.util.Collection;
+import java.util.function.Consumer;
 
 /** How a lock is taken. Instances are immutable. */
 public final class LockOptions {
@@ -10,31 +14,50 @@ public final class LockOptions {
   public static final LockOptions SHARED = new LockOptions(1, 0, 0);
   private static final int SEMAPHORE = 2;
   private static final int SIZE_MAX = 65_535;
+  private static final int PRIORITY_MAX = 100;
   private static final long GRACE_NANOS = 1_000_000_000;
 
-  private final int mode;
-  private final int permits;
-  private final int size;
-  private final long holdMinNanos;
-  private final long holdMaxNanos;
-  private final boolean standsBy;
-  private final boolean resizes;
-  private final long graceNanos;
+  private final Terms terms;
 
-  private LockOptions(int mode, int permits, int size) {
-    this(mode, permits, size, 0, 0, false, false, GRACE_NANOS);
+  // It is changed only before it belongs to an instance, whose final field then publishes it.
+  private static final class Terms implements Cloneable {
+    int mode;
+    int permits;
+    int size;
+    long holdMinNanos;
+    long holdMaxNanos;
+    boolean standsBy;
+    boolean resizes;
+    long graceNanos = GRACE_NANOS;
+    int priority;
+    boolean asksToYield;
+    byte[] items; // each ends with a zero byte; null unless the name is a pool
+
+    Terms changed(Consumer<Terms> change) {
+      try {
+        Terms copy = (Terms) clone();
+        change.accept(copy);
+        return copy;
+      } catch (CloneNotSupportedException impossible) {
+        throw new AssertionError(impossible);
+      }
+    }
   }
 
-  private LockOptions(int mode, int permits, int size, long holdMinNanos, long holdMaxNanos, boolean standsBy,
-      boolean resizes, long graceNanos) {
-    this.mode = mode;
-    this.permits = permits;
-    this.size = size;
-    this.holdMinNanos = holdMinNanos;
-    this.holdMaxNanos = holdMaxNanos;
-    this.standsBy = standsBy;
-    this.resizes = resizes;
-    this.graceNanos = graceNanos;
+  private LockOptions(int mode, int permits, int size) {
+    this(new Terms().changed(first -> {
+      first.mode = mode;
+      first.permits = permits;
+      first.size = size;
+    }));
+  }
+
+  private LockOptions(Terms terms) {
+    this.terms = terms;
+  }
+
+  private LockOptions with(Consumer<Terms> change) {
+    return new LockOptions(terms.changed(change));
   }
 
   /** Takes {@code permits} of a semaphore that has {@code size}. */
@@ -46,43 +69,71 @@ public final class LockOptions {
   /** The lock stays taken for this time after its grant, even if it is released or the program ends. */
   public LockOptions holdMin(Duration time) {
     long nanos = Arguments.nanos("holdMin", time);
-    return new LockOptions(mode, permits, size, nanos, holdMaxNanos, standsBy, resizes, graceNanos);
+    return with(next -> next.holdMinNanos = nanos);
   }
 
   /** The lock is lost after this time without {@link Lease#extend}. Zero sets no limit. */
   public LockOptions holdMax(Duration time) {
     long nanos = Arguments.nanos("holdMax", time);
-    return new LockOptions(mode, permits, size, holdMinNanos, nanos, standsBy, resizes, graceNanos);
+    return with(next -> next.holdMaxNanos = nanos);
   }
 
   /** Gives a semaphore that is in use with another size the size of these options. */
   public LockOptions resizing() {
-    if (mode != SEMAPHORE) {
+    if (terms.mode != SEMAPHORE) {
       throw new IllegalStateException("only a semaphore can be resized");
     }
-    return new LockOptions(mode, permits, size, holdMinNanos, holdMaxNanos, standsBy, true, graceNanos);
+    return with(next -> next.resizes = true);
   }
 
   /** For {@link Client#lead}: the leader's time to stop once its lease is not held; one second by default. */
   public LockOptions grace(Duration time) {
     long nanos = Arguments.nanos("grace", time);
-    return new LockOptions(mode, permits, size, holdMinNanos, holdMaxNanos, standsBy, resizes, nanos);
+    return with(next -> next.graceNanos = nanos);
+  }
+
+  /** The wait passes those of a lower priority, which is 0 to 100, and 0 by default. */
+  public LockOptions priority(int priority) {
+    Arguments.within("priority", priority, 0, PRIORITY_MAX);
+    return with(next -> next.priority = priority);
+  }
+
+  /** Holders of a lower {@link #priority} are asked to step down: see {@link Lease#shouldStepDown}. */
+  public LockOptions askingToYield() {
+    if (terms.priority == 0) {
+      throw new IllegalStateException("askingToYield needs a priority above 0");
+    }
+    return with(next -> next.asksToYield = true);
+  }
+
+  /** The name is that of a pool, and the lock is whichever of these items is free: see {@link Lease#item}. */
+  public static LockOptions anyOf(Collection<String> items) {
+    if (items.isEmpty() || items.stream().anyMatch(item -> item.contains("\0"))) {
+      throw new IllegalArgumentException("a pool needs at least one item, and its items have no zero byte");
+    }
+    byte[] listed = (String.join("\0", items) + "\0").getBytes(UTF_8);
+    return EXCLUSIVE.with(next -> next.items = listed);
+  }
+
+  byte[] items() {
+    return terms.items;
   }
 
   LockOptions asCandidate() {
-    return new LockOptions(mode, permits, size, holdMinNanos, holdMaxNanos, true, resizes, graceNanos);
+    return with(next -> next.standsBy = true);
   }
 
   long graceNanos() {
-    return graceNanos;
+    return terms.graceNanos;
   }
 
   int mode() {
-    return mode;
+    return terms.mode;
   }
 
   long[] numbers(long waitNanos) {
-    return new long[] {mode, permits, size, waitNanos, holdMinNanos, holdMaxNanos, standsBy ? 1 : 0, resizes ? 1 : 0,
-        standsBy ? graceNanos : 0};
+    return new long[] {terms.mode, terms.permits, terms.size, waitNanos, terms.holdMinNanos, terms.holdMaxNanos,
+        terms.standsBy ? 1 : 0, terms.resizes ? 1 : 0, terms.standsBy ? terms.graceNanos : 0, terms.priority,
+        terms.asksToYield ? 1 : 0};
   }
 }

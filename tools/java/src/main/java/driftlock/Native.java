@@ -31,10 +31,10 @@ final class Native {
 
   static native void freeStop(long stop);
 
-  static native long acquire(long client, byte[] name, long[] options, long stop);
+  static native long acquire(long client, byte[] name, long[] options, byte[] items, long stop);
 
   /** Gives 0 if the client is closed. */
-  static native long startAcquire(long client, byte[] name, long[] options);
+  static native long startAcquire(long client, byte[] name, long[] options, byte[] items);
 
   static native void cancel(long client, long operation);
 
@@ -56,6 +56,8 @@ final class Native {
   static native void list(long client, byte[] prefix, List<LockInUse> locks);
 
   static native long token(long lock);
+
+  static native byte[] item(long lock);
 
   static native boolean isHeld(long lock);
 

@@ -47,7 +47,7 @@ final class Waits {
       guard.lock();
       try {
         client = entered;
-        wait.operation = Native.startAcquire(client, key, options.numbers(waitNanos));
+        wait.operation = Native.startAcquire(client, key, options.numbers(waitNanos), options.items());
         if (wait.operation == 0) {
           throw Session.closedError();
         }

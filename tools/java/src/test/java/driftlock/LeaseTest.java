@@ -28,6 +28,25 @@ final class LeaseTest extends WithNode {
   private static final Duration SHORT = Duration.ofMillis(20);
 
   @Test
+  void aHigherPriorityGetsTheItemOfALowerOne() throws Exception {
+    LockOptions gpus = LockOptions.anyOf(List.of("gpu9", "gpu10"));
+    try (Lease low = client.acquire(name, gpus); Lease high = client.acquire(name, gpus.priority(9))) {
+      String item = low.item();
+      assertEquals(List.of("gpu10", "gpu9"), List.of(item, high.item()).stream().sorted().toList());
+      assertTrue(other.tryAcquire(name, gpus).isEmpty());
+      CompletableFuture<Lease> next = other.acquireAsync(name, gpus.priority(5).askingToYield());
+      while (!low.shouldStepDown()) {
+        Thread.sleep(10);
+      }
+      assertFalse(high.shouldStepDown());
+      low.closeAsync().get();
+      assertEquals(item, next.get().item());
+      next.get().close();
+    }
+    assertThrows(DriftlockException.class, () -> client.acquireAsync(name, LockOptions.anyOf(List.of("a,b"))));
+  }
+
+  @Test
   void anyThreadClosesALease() throws Exception {
     Lease lease = new Task<>(() -> client.acquire(name)).get();
     assertTrue(lease.isHeld() && lease.extend() && !lease.shouldStepDown() && !lease.remaining().isZero());
