@@ -16,6 +16,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "simulator"))
 from cluster_mutations import CLUSTER_MUTATIONS, SEARCHES, UNIT_TESTS  # noqa: E402
 from job_mutations import JOB_MUTATIONS  # noqa: E402
 from mutations import MUTATIONS  # noqa: E402
+from rank_mutations import RANK_MUTATIONS  # noqa: E402
 
 OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
     "advance-lapsed-and-kept": "--advances --faults reorder,loss --often 5",
@@ -35,6 +36,7 @@ OF_ONE_NODE = {name: "--predict act --advances" for name, _, _ in MUTATIONS} | {
 } | dict.fromkeys(("later-trace-ignored", "unknown-past-not-waited-out"),
                   "--faults client-pause --often 3 --lose-state")
 OF_ONE_NODE |= {name: "--run" for name, _, _ in JOB_MUTATIONS}
+OF_ONE_NODE |= {name: "--ranks --faults loss --keys 1 --clients 8" for name, _, _ in RANK_MUTATIONS}
 USUAL_SEARCH = "--nodes 3"
 SEEDS_MAX = 3000
 

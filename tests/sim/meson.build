@@ -30,6 +30,9 @@ searches = {
   'wide_bounds_and_crashes': [100, 4000, '--faults node-crash,node-suspect,client-pause --often 6'],
   'many_moves': [10, 150, '--nodes 2 --faults move,reorder --often 20'],
   'moved_grants': [20, 100, '--nodes 2 --faults grant-moved --often 5 --keys 3'],
+  'ranks_1': [30, 1000, '--nodes 1 --faults all --ranks --advances --predict act'],
+  'ranks_3': [8, 200, '--nodes 3 --faults all --ranks --kept-locks'],
+  'ranks_mix': [30, 2000, '--mix --ranks'],
   'resume_1': [30, 300, '--nodes 1 --faults all --resume --predict act'],
   'resume_3': [10, 200, '--nodes 3 --faults all --resume --kept-locks'],
   'kept_locks_1': [40, 300, '--nodes 1 --faults all --kept-locks --advances'],
@@ -105,6 +108,10 @@ foreach language, seeds : {'python': ['2', '10'], 'go': ['4', '30']}
         args: cores + ['--nodes', nodes, '--seeds', seeds[size], '--faults', 'all', '--advances', '--kept-locks'],
         suite: suite, timeout: 900)
     endforeach
+  endforeach
+  foreach suite, size : sizes
+    test('_'.join(suite, language, 'ranks'), find_program('python3'),
+      args: cores + ['--mix', '--ranks', '--seeds', seeds[size]], suite: suite, timeout: 900)
   endforeach
   # The snapshot is taken while the node is down, so both copies open a session afterwards.
   test('sim_@0@_copies_without_a_session'.format(language), find_program('python3'),

@@ -28,10 +28,12 @@ class Program:
         self.operations, self.holds, self.lines = {}, {}, []
 
     def submit(self, *words):
-        number, op, wait_ns, patience_ns, handle = map(int, words[:5])
+        number, op, wait_ns, patience_ns, handle, standing, asks_to_yield = map(int, words[:7])
+        items = b"" if "," in words[-1] else bytes.fromhex(words[-1])
         acquire, hold = self.holds.get(handle, (None, None))
         operation = self.operations[number] = Operation(
-            wire.Op(op), tuple(map(claim_of, words[5:])), hold, wait_ns, patience_ns,
+            wire.Op(op), tuple(claim_of(word) for word in words if "," in word), hold, wait_ns, patience_ns,
+            stands_by=standing % 2 == 1, priority=standing // 2, asks_to_yield=asks_to_yield == 1, items=items,
             on_done=lambda done: self.done(number, done))
         if op == wire.Op.RELEASE or (op == wire.Op.CONVERT and hold is None):
             self.core.release(acquire, operation)
@@ -52,6 +54,8 @@ class Program:
         tokens = " ".join(str(hold.token) for hold in operation.holds or [operation.hold] if hold)
         outcome = f"{reply.status:d} {reply.op == 0:d}" if reply else "-1 1"
         self.lines.append(f"done {number} {outcome} {operation.sendings} {tokens}")
+        if operation.items and operation.holds:
+            self.lines.append(f"item {operation.holds[0].claim.name[1].decode()}")
         if operation.token and reply and reply.op:
             self.lines.append(f"told {reply.pack().hex()} {wire.bodies(operation.more).hex()}")
 

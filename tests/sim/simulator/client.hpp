@@ -2,8 +2,8 @@
 // that take locks, alone or in groups, hold them for a while, convert some and give them back. It
 // dies and comes back, is stopped and goes on; its clocks are its own. One thread.
 //
-// client.cpp has its life, clocks and socket, client_tasks.cpp what its tasks do, and
-// client_kept.cpp what they do with kept locks and values.
+// client.cpp has its life, clocks and socket, client_tasks.cpp what its tasks do,
+// client_ranks.cpp their priorities and pools, and client_kept.cpp their kept locks and values.
 #pragma once
 
 #include <memory>
@@ -31,9 +31,10 @@ struct ClientPlan {
   Nanoseconds think_ns = 30 * kMillisecond;  // mean between two operations of a task
   Nanoseconds hold_ns = 20 * kMillisecond;
   std::uint32_t tasks = 2;
-  double groups = 0.1;             // chance that a task asks for several locks at once
-  double converts = 0.2;           // ... that a look at a lock becomes a conversion
-  double keeps = 0;                // ... that a task does something with a kept lock or a value
+  double groups = 0.1;    // chance that a task asks for several locks at once
+  double converts = 0.2;  // ... that a look at a lock becomes a conversion
+  double keeps = 0;       // ... that a task does something with a kept lock or a value
+  bool ranks = false;
   bool node_clock_is_set = false;  // in this run: then it may be found stepped
   // The check of availability, if not 0. Each task has a lock to itself: every second task keeps
   // it, and the others take it again and again, and must get it within this time.
@@ -137,6 +138,9 @@ class SimClient {
   void record(Task& task, const client::Operation& operation, Nanoseconds called_ns);
   void record_answer(Task& task, const client::Completion& completion);
   [[nodiscard]] client::Operation choose();
+  void draw_rank(client::Operation& acquire);
+  // The items that it accepts, or else the locks that it names.
+  [[nodiscard]] std::vector<client::GroupMember> locks_of(const client::Operation& operation) const;
   [[nodiscard]] client::Operation choose_group(std::uint32_t count);
   [[nodiscard]] client::Operation operation_on(std::uint32_t key) const;
   void trace(const std::string& line) const;

@@ -76,7 +76,7 @@ Operation SimClient::operation_on(std::uint32_t key) const {
   const KeyPlan& plan = oracle_.plan_of(key);
   Operation operation;
   operation.op = Op::kAcquire;
-  operation.name = client::LockName(plan.namespace_id, key_name(key));
+  operation.name = client::LockName(plan.namespace_id, oracle_.name_of(key));
   if (plan.permits != 0) {
     operation.mode = wire::Mode::kSemaphore;
     operation.permits = 1;
@@ -138,9 +138,11 @@ void SimClient::acquire(Task& task, std::size_t index) {
   }
   if (use_handle(task)) return;
   task.operation = choose();
+  if (plan_.ranks) draw_rank(task.operation);
   // The tasks of every second client exclude each other, as the threads of a program do.
+  // The holds of items always do.
   task.operation.own_hold = task.operation.passes_release =
-      plan_.index % 2 == 1 && task.operation.mode != wire::Mode::kSemaphore;
+      (plan_.index % 2 == 1 || oracle_.has_pool()) && task.operation.mode != wire::Mode::kSemaphore;
   task.doing = Doing::kAcquiring;
   submit(task, task.operation);
   if (random_.chance(0.15)) plan_act(index, random_.spread(10 * kMicrosecond, 2 * kSecond));
@@ -162,7 +164,9 @@ void SimClient::submit(Task& task, const Operation& operation) {
   }
   trace(line + "token " + std::to_string(operation.token) + " wait " +
         std::to_string(operation.wait_ns / kMicrosecond) + " us" +
-        (operation.take_over ? " take over" : "") + ", operation " + std::to_string(task.id));
+        (operation.take_over ? " take over" : "") +
+        (operation.priority != 0 ? " priority " + std::to_string(operation.priority) : "") +
+        ", operation " + std::to_string(task.id));
 }
 
 void SimClient::record(Task& task, const Operation& operation, Nanoseconds called_ns) {
@@ -174,9 +178,7 @@ void SimClient::record(Task& task, const Operation& operation, Nanoseconds calle
   recorded.take_over = operation.take_over;
   recorded.group = !operation.group.empty();
   task.recorded.clear();
-  std::vector<GroupMember> locks = operation.group;
-  if (locks.empty()) locks.push_back({operation.name, operation.mode});
-  for (const GroupMember& lock : locks) {
+  for (const GroupMember& lock : locks_of(operation)) {
     const bool semaphore = lock.mode == wire::Mode::kSemaphore;
     recorded.size = semaphore ? operation.permits_max : check::kAllPermits;
     recorded.permits = semaphore                             ? operation.permits
@@ -228,7 +230,12 @@ void SimClient::record_answer(Task& task, const Completion& completion) {
   const bool group = completion.op == Op::kAcquireGroup;
   for (std::size_t i = 0; i < task.recorded.size(); ++i) {
     // That a group could not be had says nothing of any one of its locks.
-    const char* result = group && status == Status::kBusy ? "group_busy" : wire::to_string(status);
+    const bool is_other_item =
+        completion.op == Op::kAcquire && completion.lock != nullptr &&
+        locks_of(task.operation).at(i).name != granted_name(task.operation, completion);
+    const char* result = (group && status == Status::kBusy) || is_other_item
+                             ? "group_busy"
+                             : wire::to_string(status);
     const std::uint64_t token = group && i < completion.group.size()
                                     ? completion.group[i].token
                                     : std::uint64_t{completion.reply.token};
@@ -281,7 +288,8 @@ void SimClient::settle(std::size_t index, const Completion& completion) {
 void SimClient::granted(Task& task, const Completion& completion) {
   task.doing = Doing::kHolding;
   if (completion.op == Op::kAcquire) {
-    hold(task, {task.operation.name, task.operation.mode}, completion.reply.token, completion.lock);
+    hold(task, {granted_name(task.operation, completion), task.operation.mode},
+         completion.reply.token, completion.lock);
   } else {
     for (std::size_t i = 0; i < completion.group.size(); ++i) {
       hold(task, task.operation.group[i], completion.group[i].token, completion.group[i].lock);
@@ -348,14 +356,13 @@ bool SimClient::may_convert(const Task& task) const {
   if (task.holds.size() != 1 || oracle_.plan_of(task.holds.front()->key).permits != 0) return false;
   if (plan_.session.may_resume() || stored_tokens_.contains(task.holds.front()->token))
     return false;
-  const std::string key = key_name(task.holds.front()->key);
+  const std::string key = oracle_.name_of(task.holds.front()->key);
   return std::all_of(tasks_.begin(), tasks_.end(), [&](const Task& other) {
     if (&other == &task || other.doing == Doing::kThinking) return true;
     const auto names = [&](const GroupMember& member) { return member.name.key() == key; };
     const auto is_it = [&](const Hold* hold) { return hold->key == task.holds.front()->key; };
     if (plan_.keeps != 0 && std::ranges::any_of(other.holds, is_it)) return false;
-    return other.operation.name.key() != key &&
-           std::none_of(other.operation.group.begin(), other.operation.group.end(), names);
+    return std::ranges::none_of(locks_of(other.operation), names);
   });
 }
 
@@ -374,6 +381,7 @@ void SimClient::convert(Task& task, std::size_t index) {
   task.doing = Doing::kConverting;
   submit(task, operation);
   task.operation.op = Op::kConvert;
+  if (task.operation.is_for_item()) task.operation.name = operation.name;
   task.operation.mode = operation.mode;
   if (random_.chance(0.1)) plan_act(index, random_.spread(10 * kMicrosecond, kSecond));
 }
@@ -427,7 +435,7 @@ void SimClient::forget() {
 
 void SimClient::drop(Hold& hold) {
   if (hold.believed_ns != kLongAgo) {
-    history_.held(oracle_.rightful_until(hold), plan_.index, key_name(hold.key), hold.token);
+    history_.held(oracle_.rightful_until(hold), plan_.index, oracle_.name_of(hold.key), hold.token);
   }
   hold.over = true;
 }

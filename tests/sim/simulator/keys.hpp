@@ -3,6 +3,9 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
+
+#include "src/wire/pools.hpp"
 
 namespace driftlock::sim {
 
@@ -12,6 +15,7 @@ inline constexpr std::uint16_t kFenceNamespace = 2;  // whose locks may be taken
 struct KeyPlan {
   std::uint16_t permits = 0;  // of a semaphore; 0: a reader-writer lock
   std::uint16_t namespace_id = kWaitNamespace;
+  std::string item_key{};  // empty unless it is an item of the pool
 };
 
 inline std::string key_name(std::uint32_t key) {
@@ -20,8 +24,27 @@ inline std::string key_name(std::uint32_t key) {
   return name;
 }
 
+// A pool has the number of its first item, which is in the same slot.
 inline std::uint32_t key_number(const std::string& name) {
-  return static_cast<std::uint32_t>(std::stoul(name.substr(1)));
+  const auto item = ItemKey::parse(name);
+  return static_cast<std::uint32_t>(std::stoul(item ? std::string(item->item) : name.substr(1)));
+}
+
+// The last keys of a run may be the items of a pool. An item's name is its number.
+inline constexpr std::uint32_t kItems = 3;
+
+inline bool is_pool_name(const std::string& name) {
+  return name.starts_with('p') && !name.contains(',');
+}
+
+inline void add_pool(std::vector<KeyPlan>& keys) {
+  KeyText pool;
+  pool.assign("p" + std::to_string(keys.size()));
+  for (std::uint32_t i = 0; i < kItems; ++i) {
+    const std::string item = std::to_string(keys.size());
+    const ItemKey key{pool.view(), item, suffix_of_item({kWaitNamespace, pool.bytes()}, item)};
+    keys.push_back({.item_key = std::string(key.text().view())});
+  }
 }
 
 }  // namespace driftlock::sim

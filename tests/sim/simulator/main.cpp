@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdio>
 #include <map>
+#include <print>
 #include <set>
 
 #include "src/base/mark.hpp"
@@ -95,6 +96,7 @@ std::string replay(const Arguments& arguments, std::uint64_t seed) {
   if (options.runs_job) line += " --run";
   if (options.resumes) line += " --resume";
   if (options.maps_at_open) line += " --map-at-open";
+  if (options.ranks) line += " --ranks";
   if (options.early_stamps) line += " --early-stamps";
   if (options.keeps_locks) line += " --kept-locks";
   if (options.advances) line += " --advances";
@@ -126,6 +128,10 @@ void print_totals(const SimTotals& totals, double wall_s) {
                 static_cast<unsigned long long>(totals.advances),
                 static_cast<unsigned long long>(totals.advances_used),
                 static_cast<unsigned long long>(totals.orders));
+  }
+  if (totals.passes + totals.items > 0) {
+    std::println("passes {}, requests to yield {}, switch-overs {}, items {}", totals.passes,
+                 totals.yields, totals.switch_overs, totals.items);
   }
   if (totals.resumed > 0)
     std::printf("%llu holds were resumed\n", static_cast<unsigned long long>(totals.resumed));
@@ -317,6 +323,7 @@ int main(int argc, char** argv) {
   app.add_flag("--resume", options.resumes, "three programs in four may resume their locks");
   app.add_flag("--map-at-open", options.maps_at_open,
                "clients fetch the slot map with their first open, as the commands do");
+  app.add_flag("--ranks", options.ranks, "draw priorities, yields, switch-overs and pools");
   app.add_flag("--early-stamps", options.early_stamps,
                "some receive stamps are up to a second early, as if their clock had been set");
   app.add_flag("--kept-locks", options.keeps_locks,

@@ -2,6 +2,7 @@
 sim_sources = files(
   'client.cpp',
   'client_availability.cpp',
+  'client_ranks.cpp',
   'client_tasks.cpp',
   'cluster.cpp',
   'cluster_clocks.cpp',
@@ -17,6 +18,7 @@ sim_sources = files(
   'mix.cpp',
   'monitor.cpp',
   'monitor_checks.cpp',
+  'monitor_ranks.cpp',
   'network.cpp',
   'node.cpp',
   'oracle.cpp',

@@ -50,7 +50,7 @@ SimOptions draw_mix(const SimOptions& options) {
   draw_faults(random, mix);
   if (!random.chance(0.01)) return mix;
   SimOptions teams = options;
-  teams.is_mix = false;
+  teams.is_mix = teams.ranks = false;
   teams.nodes = mix.nodes;
   teams.survive = teams.confines = true;
   return teams;

@@ -41,6 +41,7 @@ void Monitor::restarted() {
   ++restarts_;
   forget([](std::uint32_t) { return Tenure::kOver; });
   places_.clear();
+  for (auto& [name, key] : keys_) key.yield_askers.clear();
   asked_.clear();
   lives_.clear();
   reclaimed_all_.clear();
@@ -70,6 +71,7 @@ void Monitor::forget(const std::function<Tenure(std::uint32_t)>& tenure_of) {
     if (!key.stakes.empty()) key.former_holders = holders_of(key);
     if (tenure == Tenure::kBegins) key.former_holders.clear();
     key.waiting.clear();
+    key.chosen = 0;
     key.stakes.clear();
   }
 }
@@ -88,7 +90,7 @@ std::vector<Monitor::Holder> Monitor::holders_of(const Key& key) const {
 
 std::vector<Monitor::Holder> Monitor::last_holders(std::uint32_t number, bool is_back) const {
   for (const auto& [name, key] : keys_) {
-    if (key.name != key_name(number)) continue;
+    if (key.name.empty() || key_number(key.name) != number || is_pool_name(key.name)) continue;
     return is_back || key.stakes.empty() ? key.former_holders : holders_of(key);
   }
   return {};
@@ -221,10 +223,13 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
       asked.request = asks;
       asked.arrival = ++arrivals_;
       asked.session = header.session_id;
-      note_members(asked, request.subspan(wire::record(request.data(), i) - request.data()));
+      const auto sent = request.subspan(wire::record(request.data(), i) - request.data());
+      note_rank(asked, sent);
+      note_members(asked, sent);
     }
     for (const auto& member : asked.members) {
       if (member.key->unspoken.first == header.session_id) member.key->unspoken = {};
+      if (member.key->chosen == header.session_id && !asked.queued) member.key->chosen = 0;
     }
     if (asks.op == Op::kCancel && wire::load<Reply>(records.data()).status == Status::kOk) {
       see_cancel(header.session_id, asks);
@@ -243,6 +248,7 @@ void Monitor::see_cancel(std::uint64_t session, const Request& request) {
   target.cancelled = true;
   for (const Member& member : target.members) {
     member.key->waiting.erase(target.arrival);
+    if (member.key->chosen == session) member.key->chosen = 0;
     if (had && acquires(target.request.op)) give_back(*member.key, member.grant.token);
   }
 }
@@ -259,6 +265,7 @@ void Monitor::pushed(std::span<const std::uint8_t> push) {
     if (reply.op == Op::kNone && reply.status == Status::kRevoked) {
       return see_revoked(header.session_id, reply.token);
     }
+    if (reply.op == Op::kStepDown) check_yield(header.session_id, reply.token);
     if (reply.op == Op::kAdvance) {
       const auto name = wire::load<wire::More>(wire::record(push.data(), 1));
       Key& key = key_of({name.body.data() + wire::kGroupKeyHeadBytes, name.body[3]},
@@ -291,6 +298,7 @@ void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint
   if (reply.status == Status::kQueued) {
     if (!asked.queued) {
       asked.queued = true;
+      asked.ahead = wire::as<wire::WaitReply>(reply).waiters_ahead;
       asked.queued_ns = events_.now_ns();
       asked.queued_tai_ns = highest_latest_ns_;
       // A group may hold some of its locks already, beside others: its place is not checked.
@@ -316,10 +324,12 @@ void Monitor::see(std::uint64_t session, Asked& asked, std::span<const std::uint
 void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply) {
   asked.final = true;
   asked.answer = reply;
+  asked.answered_ns = events_.now_ns();
   const Request& request = asked.request;
   check_timeout(session, asked);
   if (asked.queued && request.op == Op::kAcquire) {
     asked.members.front().key->waiting.erase(asked.arrival);
+    if (asked.members.front().key->chosen == session) asked.members.front().key->chosen = 0;
   }
   if (reply.status == Status::kParked) {
     asked.queued_ns = events_.now_ns();
@@ -327,6 +337,7 @@ void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply)
     places_.try_emplace({session, std::uint64_t{reply.token}}, &asked);
   }
   if (reply.status != Status::kOk) return;
+  if (asked.pool != nullptr) see_item(asked, reply);
   const std::uint64_t token = wire::token_of(request);
   const bool kept = request.op == Op::kAdvance || request.op == Op::kConvert;
   if (kept && advances_.contains(token)) {  // so it was used, and the lease keeps it

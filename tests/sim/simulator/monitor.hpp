@@ -1,6 +1,6 @@
 // Monitor: the oracle that stands at the node's port and knows true time. It reads what the node
 // answers and checks what can be seen there: a repeat has the same answer, tokens rise per lock,
-// waiters are served in order of arrival and before newcomers, deadlines are kept, nothing is
+// waiters are served by priority and arrival, before newcomers, deadlines are kept, nothing is
 // granted while the clock is LOST or the leases of the life before may run, nor what another holds
 // whose lease and lock delay are not over by `earliest`; no lease ends past what is on the disk,
 // nothing forged is answered. One thread.
@@ -41,6 +41,7 @@ class Monitor {
 
   void turn_begins(const ClockReading& now) {
     latest_ns_ = now.tai.latest;
+    arrivals_before_turn_ = arrivals_;
     if (now.state != ClockState::kLost)
       highest_latest_ns_ = std::max(highest_latest_ns_, now.tai.latest);
   }
@@ -53,6 +54,9 @@ class Monitor {
   void obeyed() { ++totals_.orders; }
   // Others may be served before this session from now on.
   void gives_way(std::uint64_t session) { gives_way_.insert(session); }
+  // Offers one waiter to `choose`, which says whether the node has made it the next.
+  void choose_a_waiter(std::uint64_t random,
+                       const std::function<bool(const LockKey&, std::uint64_t)>& choose);
   // Called with the key and the newest token that no longer counts.
   using TakenOver = std::function<void(const std::string&, std::uint64_t)>;
   void on_take_over(TakenOver taken_over) { taken_over_ = std::move(taken_over); }
@@ -120,6 +124,11 @@ class Monitor {
     std::uint64_t arrival = 0;  // at the node, from 1
     Nanoseconds queued_ns = 0;
     Nanoseconds queued_tai_ns = 0;  // no waiter ahead of it has a later time at the node
+    Nanoseconds answered_ns = 0;
+    std::uint32_t ahead = 0;        // waiters, when it was queued
+    std::uint32_t passed = 0;       // by higher priorities
+    std::string items;              // if it is an acquire_item; `request` is then an acquire
+    Key* pool = nullptr;            // likewise
     const Asked* parked = nullptr;  // the request that has got the place to which this one returns
   };
   // What the node has given to whom, as far as its answers tell.
@@ -127,6 +136,7 @@ class Monitor {
     std::uint64_t session = 0;
     std::uint16_t permits = 0;
     std::uint32_t depth = 1;
+    std::uint8_t priority = 0;  // 0 after a reclaim, which does not state it
   };
   struct Key {
     std::string name;
@@ -143,6 +153,10 @@ class Monitor {
     std::pair<std::uint64_t, std::uint64_t> unspoken;
     Nanoseconds advance_end_ns = kLongAgo;  // of its grants in advance, TAI: the latest
     std::uint64_t lasting_advance = 0;      // the session with one that ends with its lease
+    std::uint32_t passes_left = 0;  // requests with a priority that no overdue grant has used
+    std::vector<const Asked*> yield_askers;
+    std::uint64_t chosen = 0;  // the session that is next, until it says or hears anything here
+    std::set<std::uint64_t> once_chosen;
   };
   struct Granted {
     Asked* asked;
@@ -178,6 +192,16 @@ class Monitor {
   void lose(Key& key, std::uint64_t session, std::uint64_t token);
   void compare(const Asked& asked, std::span<const std::uint8_t> records);
   void check_order(const Granted& granted);
+  [[nodiscard]] bool is_live(const Stake& stake);
+  [[nodiscard]] bool may_be_passed(const Asked& waiter, const Asked& by);
+  // monitor_ranks.cpp
+  void note_rank(Asked& asked, std::span<const std::uint8_t> records);
+  void see_item(Asked& asked, const wire::Reply& reply);
+  void check_priorities(const Granted& granted);
+  void check_pool_order(const Granted& granted);
+  void check_yield(std::uint64_t session, std::uint64_t token);
+  [[nodiscard]] static std::uint8_t priority_of(const Asked& asked);
+  [[nodiscard]] bool is_before(const Asked& waiter, const Asked& granted);
   [[nodiscard]] static Nanoseconds waits_since(const Asked& asked);
   void check_stakes(const Granted& granted);
   void check_tokens();
@@ -203,6 +227,7 @@ class Monitor {
   std::set<std::uint64_t> reclaimed_all_;  // clients' lives
   Nanoseconds tries_excused_until_ns_ = kLongAgo;
   std::uint64_t arrivals_ = 0;
+  std::uint64_t arrivals_before_turn_ = 0;
   Nanoseconds excused_until_ns_ = kLongAgo;
   Nanoseconds promised_tai_ns_ = kLongAgo;
   Nanoseconds ahead_ns_ = 0;  // the node's lease ends are ahead of the true ones by this at most

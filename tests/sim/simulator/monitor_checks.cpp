@@ -90,6 +90,8 @@ void Monitor::compare(const Asked& asked, std::span<const std::uint8_t> records)
       same = same && grant.token == asked.members[i].grant.token;
     }
   }
+  if (same && asked.pool != nullptr && reply.status == Status::kOk)
+    same = wire::as<wire::ItemReply>(reply).item == wire::as<wire::ItemReply>(first).item;
   if (same) return;
   const Status was = first.status;
   const Status is = reply.status;
@@ -186,7 +188,7 @@ void Monitor::check_tokens() {
       events_.trace("node grants " + key.name.substr(0, 2) + " token " + text(token) +
                     " to session " + text(granted.session));
     }
-    key.stakes[token] = {granted.session, granted.member->permits, 1};
+    key.stakes[token] = {granted.session, granted.member->permits, 1, priority_of(*granted.asked)};
     if (revoked_now_.contains(token)) lose(key, granted.session, token);
   }
 }
@@ -198,32 +200,47 @@ Nanoseconds Monitor::waits_since(const Asked& asked) {
   return asked.queued_tai_ns;
 }
 
+bool Monitor::may_be_passed(const Asked& waiter, const Asked& by) {
+  // An expired session loses its added request slots, so the end of a wait there is not pushed.
+  const Nanoseconds lease_end_ns = lives_[waiter.session].lease_end_ns;
+  return gives_way_.contains(waiter.session) ||
+         (lease_end_ns > 0 && lease_end_ns < newest_earliest_ns_) ||
+         waiter.members.front().key->once_chosen.contains(by.session);
+}
+
+// Whether a waiter has the same priority as a granted request, and an earlier place.
+bool Monitor::is_before(const Asked& waiter, const Asked& granted) {
+  const Asked& arrived = granted.parked != nullptr ? *granted.parked : granted;
+  if (waiter.arrival > arrived.arrival || priority_of(waiter) != priority_of(granted) ||
+      may_be_passed(waiter, granted) ||
+      waiter.members.front().key->once_chosen.contains(waiter.session))
+    return false;
+  // Who stood in the queue before a restart has its place again.
+  const bool back = (arrived.request.flags & wire::kWaitedBefore) != 0;
+  return !back || (!clock_set_ &&  // then what its client says of the time before is anything
+                   waits_since(arrived) >= waits_since(waiter) + kSinceSlackNs);
+}
+
 // Whoever came before and is waiting still has been passed over.
 void Monitor::check_order(const Granted& granted) {
-  const Asked& arrived = granted.asked->parked != nullptr ? *granted.asked->parked : *granted.asked;
-  const Request& request = arrived.request;
-  const bool out_of_turn = request.op == Op::kConvert || (request.flags & wire::kTakeOver) != 0;
-  const auto& waiting = granted.member->key->waiting;
-  if (out_of_turn) return;
-  for (const auto& [arrival, first] : waiting) {
-    if (arrival > arrived.arrival) return;
-    if (gives_way_.contains(first->session)) continue;
-    // An expired session loses its added request slots, so the end of a wait there is not pushed.
-    const Nanoseconds lease_end_ns = lives_[first->session].lease_end_ns;
-    if (lease_end_ns > 0 && lease_end_ns < newest_earliest_ns_) continue;
-    // Who stood in the queue before a restart has its place again.
-    const bool back = (request.flags & wire::kWaitedBefore) != 0;
-    if (back && (clock_set_ ||  // then what its client says of the time before is anything
-                 waits_since(arrived) < waits_since(*first) + kSinceSlackNs)) {
-      continue;
-    }
-    events_.violate(
-        "order", "granted " + describe(granted.session, request) + " before " +
-                     describe(first->session, first->request) + ", which came " +
-                     std::to_string((waits_since(arrived) - waits_since(*first)) / kMillisecond) +
-                     " ms earlier");
-    return;
+  const Asked& asked = *granted.asked;
+  if (asked.request.op == Op::kConvert || (asked.request.flags & wire::kTakeOver) != 0) return;
+  // The pool has chosen its item before the others have asked for that lock.
+  if (asked.pool != nullptr) return check_pool_order(granted);
+  check_priorities(granted);
+  for (const auto& [arrival, first] : granted.member->key->waiting) {
+    if (!is_before(*first, asked)) continue;
+    return events_.violate("order", "granted " + describe(granted.session, asked.request) +
+                                        " before " + describe(first->session, first->request) +
+                                        ", which came earlier");
   }
+}
+
+bool Monitor::is_live(const Stake& stake) {
+  const Life& life = lives_[stake.session];
+  if (life.closed || newest_earliest_ns_ > life.lease_end_ns + life.delay_ns) return false;
+  // A lease that was given under a bound that covered a step already is not shifted by all of it.
+  return !clock_set_ || events_.now_ns() <= life.true_end_ns + life.delay_ns;
 }
 
 // The grantor's rule: to another only after a release, or when `earliest` is past the lease's end
@@ -234,10 +251,7 @@ void Monitor::check_stakes(const Granted& granted) {
   const Stake* other = nullptr;
   std::uint64_t other_token = 0;
   for (const auto& [token, stake] : member.key->stakes) {
-    const Life& life = lives_[stake.session];
-    if (life.closed || newest_earliest_ns_ > life.lease_end_ns + life.delay_ns) continue;
-    // A lease that was given under a bound that covered a step already is not shifted by all of it.
-    if (clock_set_ && events_.now_ns() > life.true_end_ns + life.delay_ns) continue;
+    if (!is_live(stake)) continue;
     used += stake.permits;
     other = &stake;
     other_token = token;

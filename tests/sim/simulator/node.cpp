@@ -264,6 +264,7 @@ void SimNode::turn() {
       {now, plan_.clustered
                 ? saturating_add(std::min(disk_horizon(), horizon_cap_ns_), seen_off_ns_)
                 : kNever});
+  if (plan_.switches_over) switch_over(now);
   turned_();
   if (!held_back_) flush();
   look_at_horizon();
@@ -312,6 +313,14 @@ void SimNode::predict(const ClockReading& now) {
     if (order.kind == OrderKind::kFail || order.kind == OrderKind::kStepDown)
       monitor_.gives_way(order.session_id);
     return fast_path_->order(order);
+  });
+}
+
+void SimNode::switch_over(const ClockReading& now) {
+  if (engine_->has_push() || !random_.chance(0.01)) return;
+  monitor_.choose_a_waiter(random_.next(), [&](const LockKey& name, std::uint64_t session) {
+    Nanoseconds lease_end_ns = kLongAgo;
+    return engine_->choose_next(name, session, lease_end_ns, now) == Engine::Candidacy::kChosen;
   });
 }
 

@@ -75,6 +75,7 @@ struct NodePlan {
   PredictionMode predict = PredictionMode::kOff;
   bool is_new_service = true;  // by its option; otherwise tokens begin at the time of day
   bool early_stamps = false;
+  bool switches_over = false;
 };
 
 class SimNode {
@@ -135,6 +136,7 @@ class SimNode {
   void turn();
   void grant_in_advance(const ClockReading& now);
   void predict(const ClockReading& now);
+  void switch_over(const ClockReading& now);
   void note_holders();
   void check_holders();
   [[nodiscard]] Nanoseconds ticks() const { return static_cast<Nanoseconds>(time_.ticks()); }

@@ -124,6 +124,7 @@ struct SimOptions {
   bool maps_at_open = false;  // clients fetch the slot map with their first open
   bool early_stamps = false;  // some receive stamps are up to a second early
   bool keeps_locks = false;   // programs also use kept locks, values and groups over several nodes
+  bool ranks = false;         // priorities, yields and switch-overs; in most runs also a pool
   // Renewal policy; in `act` it gives wanton orders as well.
   PredictionMode predict = PredictionMode::kOff;
   // Of the seed's faults, only those at these places are injected.
@@ -148,6 +149,10 @@ struct SimTotals {
   std::uint64_t resumed = 0;         // holds, after a suspension
   std::uint64_t kept = 0;            // confirmations of kept locks
   std::uint64_t split_groups = 0;    // granted by several nodes
+  std::uint64_t passes = 0;          // grants before an earlier wait of a lower priority
+  std::uint64_t yields = 0;          // requests to a holder
+  std::uint64_t switch_overs = 0;    // waiters that were named as the next
+  std::uint64_t items = 0;           // granted from a pool
   std::uint64_t harmed_anyway = 0;   // compared runs that lose availability without safeguards too
   std::uint64_t tokens_excused = 0;  // runs in which a token fell, outside the guarantee
   Nanoseconds simulated_ns = 0;
@@ -166,6 +171,10 @@ struct SimTotals {
     kept += other.kept;
     resumed += other.resumed;
     split_groups += other.split_groups;
+    passes += other.passes;
+    yields += other.yields;
+    switch_overs += other.switch_overs;
+    items += other.items;
     harmed_anyway += other.harmed_anyway;
     tokens_excused += other.tokens_excused;
     simulated_ns += other.simulated_ns;

@@ -48,6 +48,10 @@ class Oracle {
 
   [[nodiscard]] const KeyPlan& plan_of(std::uint32_t key) const { return plan_[key]; }
   [[nodiscard]] std::uint32_t keys() const { return static_cast<std::uint32_t>(plan_.size()); }
+  [[nodiscard]] std::string name_of(std::uint32_t key) const {
+    return plan_[key].item_key.empty() ? key_name(key) : plan_[key].item_key;
+  }
+  [[nodiscard]] bool has_pool() const { return !plan_.back().item_key.empty(); }
   [[nodiscard]] KeptOracle& kept() { return kept_; }
 
   // The hold stays the oracle's until it is over.

@@ -96,7 +96,9 @@ client::OperationId PipedCore::submit(const client::Operation& operation, Time n
          << static_cast<std::int64_t>(operation.argument());
   } else {
     line << "submit " << last_id_ << ' ' << static_cast<int>(asked.op) << ' ' << operation.wait_ns
-         << ' ' << operation.patience_ns << ' ' << asked.handle;
+         << ' ' << operation.patience_ns << ' ' << asked.handle << ' '
+         << int{wire::standing_of(operation.priority, operation.stands_by)} << ' '
+         << operation.asks_to_yield;
   }
   std::vector<client::GroupMember> members = operation.group;
   if (members.empty()) members.push_back({operation.name, operation.mode});
@@ -155,6 +157,7 @@ void PipedCore::ask(Time now, const std::string& request) {
     words >> verb;
     if (verb == "done") take_completion(words);
     if (verb == "told") take_answer(words);
+    if (std::string key; verb == "item" && words >> key) completions_.back().lock->set_name(key);
     if (verb == "hold") take_hold(words);
     if (verb == "send") {
       auto& [word, hex] = datagrams_.emplace_back();

@@ -5,14 +5,16 @@
 // is its wire::endpoint_word(). A hold's handle is its first token.
 //
 //   open KEY ID SEED SLOTS TERM_NS LOCK_DELAY_MS EARLY_GRANTS DRIFT_PPM RESUME_NS ENDPOINT...
-//   submit NUMBER OP WAIT_NS PATIENCE_NS HANDLE KEY,NAMESPACE,MODE,PERMITS,PERMITS_MAX...
+//   submit NUMBER OP WAIT_NS PATIENCE_NS HANDLE STANDING ASKS_YIELD
+//       KEY,NAMESPACE,MODE,PERMITS,PERMITS_MAX... [ITEMS]
 //   store NUMBER OP PATIENCE_NS TOKEN ARGUMENT KEY,NAMESPACE,0,0,0 [TEXT]
 //   cancel NUMBER | receive BYTES | step | close | reseed SEED
 //
-// The answer has any number of the first four lines, and ends with the fifth.
+// The answer has any number of the first five lines, and ends with the sixth.
 //
 //   done NUMBER STATUS IS_LOCAL SENDINGS TOKEN...   STATUS -1: no answer
 //   told RECORD [TEXT]                              the answer to the `store` that is done
+//   item KEY                                        of the `submit` with ITEMS that is done
 //   send ENDPOINT BYTES
 //   hold HANDLE UNTIL_NS                            0: it has ended
 //   wake LOCAL_NS IS_OPEN IS_CLOSED IS_IDLE

@@ -44,7 +44,8 @@ std::uint32_t count_keys(Random& random, const SimOptions& options) {
   return static_cast<std::uint32_t>(1 + random.below(6)) + (options.nodes > 1 ? 4 : 0);
 }
 
-std::vector<KeyPlan> choose_keys(Random& random, std::uint32_t count) {
+std::vector<KeyPlan> choose_keys(Random& random, const SimOptions& options) {
+  const std::uint32_t count = count_keys(random, options);
   std::vector<KeyPlan> keys;
   for (std::uint32_t i = 0; i < count; ++i) {
     KeyPlan plan;
@@ -53,6 +54,7 @@ std::vector<KeyPlan> choose_keys(Random& random, std::uint32_t count) {
     if (random.chance(0.15)) plan.namespace_id = kFenceNamespace;
     keys.push_back(plan);
   }
+  if (options.ranks && options.seed % 3 != 0) add_pool(keys);
   return keys;
 }
 
@@ -81,8 +83,7 @@ World::World(const SimOptions& options)
                     : options.clients != 0 ? options.clients
                                            : static_cast<std::uint32_t>(2 + random_.below(5))),
       network_(events_, Random(options.seed, 4), client_count_, options.nodes, totals_),
-      oracle_(events_, options.survive ? steady_keys(teams_)
-                                       : choose_keys(random_, count_keys(random_, options))),
+      oracle_(events_, options.survive ? steady_keys(teams_) : choose_keys(random_, options)),
       faults_(plan_faults(options, client_count_)) {
   if (options.survive || options.faults[static_cast<std::size_t>(FaultKind::kReplay)])
     network_.delay_errors();
@@ -122,7 +123,7 @@ void World::make_cluster() {
   if (options_.nodes == 1) return;
   std::vector<std::uint16_t> slots;
   for (std::uint32_t key = 0; key < oracle_.keys(); ++key) {
-    const client::LockName name(oracle_.plan_of(key).namespace_id, key_name(key));
+    const client::LockName name(oracle_.plan_of(key).namespace_id, oracle_.name_of(key));
     slots.push_back(slot_of({name.namespace_id, {name.bytes.data(), name.length}}));
   }
   std::vector<Cluster::Place> places;
@@ -168,6 +169,7 @@ NodePlan World::node_plan() {
   }
   plan.predict = options_.predict;
   plan.early_stamps = options_.early_stamps;
+  plan.switches_over = options_.ranks;
   plan.is_new_service = (options_.seed % 5 < 2 && !options_.loses_state) || options_.confines;
   plan.engine.ticket_key = SecretKey{{random_.next(), random_.next(), 1, 2}};
   plan.engine.term_default_ns = options_.survive ? kDefaultTermNs : kSecond;
@@ -245,6 +247,7 @@ void World::make_clients() {
     plan.groups = groups;
     plan.converts = converts;
     plan.keeps = keeps;
+    plan.ranks = options_.ranks;
     if (random_.chance(0.3)) {
       plan.session.lock_delay_ms =
           static_cast<std::uint32_t>(random_.between(1, kLockDelayMaxNs / kMillisecond));
