@@ -154,6 +154,13 @@ foreach name : ['backup', 'common_options', 'remote_operation', 'rights', 'take_
     kwargs: long_test, timeout: 600)
 endforeach
 
+test('succession', python, args: [files('failover/succession_test.py'), driftlockd, driftlock_exe],
+  kwargs: long_test, timeout: 600)
+foreach suffix, library : {'': 'none', '_native': libdriftlock.full_path()}
+  test('pools' + suffix, python, args: [files('locking/pools_test.py'), driftlockd, driftlock_exe],
+    env: {'DRIFTLOCK_LIBRARY': library}, depends: libdriftlock, kwargs: long_test, timeout: 600)
+endforeach
+
 foreach name, plan : {'true_answers': ['integration', {'SEED': '1', 'ROUNDS': '1'}], 'true_answers_long': ['chaos', {}]}
   test(name, python, args: [files('operations/true_answers_test.py'), driftlockd, driftlock_exe],
     env: plan[1], suite: plan[0], priority: 1, timeout: 1800)
