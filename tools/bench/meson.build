@@ -37,6 +37,10 @@ bench_population_dep = declare_dependency(link_with: bench_population_lib, depen
 bench_hot_lock = executable('bench_hot_lock', 'hot_lock.cpp',
   include_directories: root_include, dependencies: [bench_population_dep, bench_rig_deps])
 
+bench_pool_grants = executable('bench_pool_grants', 'pool_grants.cpp',
+  include_directories: root_include, dependencies: lock_dep)
+test('bench_pool_grants', bench_pool_grants, suite: 'bench', is_parallel: false, timeout: 120)
+
 bench_open_loop = executable('bench_open_loop', 'open_loop.cpp', 'workload.cpp',
   include_directories: root_include, dependencies: [bench_population_dep, bench_rig_deps])
 
