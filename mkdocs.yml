@@ -25,6 +25,7 @@ nav:
       - Run a command under a lock: run.md
       - Run a job once: kept-locks.md
       - Elect a leader, guard a resource: leader.md
+      - Pools, priorities, switch-overs: priorities.md
       - Survive deaths and hangs: agent.md
       - Move from Redis, etcd, PostgreSQL or flock: moving.md
   - Languages:
