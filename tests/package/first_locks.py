@@ -32,8 +32,8 @@ def furnish_home(root: Root) -> None:
 
 def check_first_locks(root: Root) -> None:
     furnish_home(root)
-    lines = re.findall(r"^\| \[?(?:Python|Go|Java|Node\.js)\b.* \| `(.*)` \|$", root.read("/packages/source/README.md"),
-                       re.M)
+    lines = re.findall(r"^\| \[?(?:Python|Go|Java|Node\.js)\b.* \| `(.*)` \|$",
+                       root.read("/packages/source/docs/install.md"), re.M)
     assert len(lines) == 4, lines
     with Process(as_newcomer(root, "exec driftlock dev")) as dev:
         pasted = dev.wait_for(r"  (\. .*)\n")[1]

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The quick start builds and runs with the libraries of another Debian release, and installs GCC 16 there.
+After it alone, the README's programs run in every language.
 
 usage: quickstart_root_test.py TOP CODENAME
 """
@@ -31,6 +32,8 @@ def main():
                 said = run(*root.inside(f"{CHECKOUT}/tools/quickstart", "--once", "--dpdk"),
                            env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"})
                 assert "Two clients want one lock" in said, said
+                said = root.call("python3", f"{CHECKOUT}/tests/docs/first_programs_test.py", CHECKOUT)
+                print(*(line for line in said.splitlines() if line.startswith("first lock")), sep="\n")
         finally:
             run("umount", "-l", folder)
 

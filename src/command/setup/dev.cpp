@@ -51,6 +51,8 @@ std::string shell_settings(const PrivateNode& node) {
   for (const auto& [name, value] : node.variables())
     text += "export " + name + "=" + shell_word(value) + "\n";
   const std::string own = fs::read_symlink("/proc/self/exe", ignored).parent_path();
+  const std::string clients = shell_word(own + "/driftlock-clients.env");  // from tools/use
+  text += "[ ! -f " + clients + " ] || . " + clients + "\n";
   return text + "command -v driftlock >/dev/null || PATH=" + shell_word(own) + ":$PATH\n";
 }
 
