@@ -89,7 +89,8 @@ Pools::FreeItem Pools::find_free(ListId id, const ClockReading& now) {
 
 void Pools::begin_wait(std::uint32_t waiter, const Wish& wish) {
   wishes_[waiter - ledger_.locks.locks_max()] = wish;
-  if (wish.list == kNoList) return;
+  // If others passed it at its item, it would wait there although other items become free.
+  if (wish.list == kNoList) return ranks_.enter(waiter, Ranks::kNotPassed, false);
   lists_[wish.list].pool = ledger_.locks.lock_of(waiter);
   ++lists_[wish.list].waiters;
   ++ledger_.pool_waiters;

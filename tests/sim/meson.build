@@ -51,6 +51,7 @@ foreach name, options : {
   'reader_enters_a_cancelled_write': '--seed 1106855 --faults replay,partition,clock-drift --duration 4 --often 2 --wrong-reboots',
   'pushes_take_several_bursts': '--seed 334 --faults reorder,replay,etcd-slow,leap-second --duration 2 --often 4 --clients 100 --nodes 5 --keys 300',
   'session_id_repeats_after_a_lost_state': '--seed 73001972 --faults all --duration 20 --lose-state',
+  'item_waits_for_the_disk': '--seed 17 --faults all --ranks',
   'reclaim_overtakes_a_keep': '--seed 60708180 --faults node-crash,reorder,replay --duration 4 --often 6 --advances',
   'bound_narrows_over_a_crash': '--seed 127003 --faults all --resume --early-stamps --advances --predict act',
   'lease_from_a_wide_bound_is_reclaimed': '--seed 590 --faults node-crash,node-suspect,client-pause --often 6',

@@ -156,11 +156,8 @@ void SimClient::submit(Task& task, const Operation& operation) {
       operation, read(), plan_.index % 3 == 0 ? client::Sending::kLater : client::Sending::kAtOnce);
   if (!events_.tracing()) return;
   std::string line = std::string(wire::to_string(operation.op)) + " ";
-  for (const GroupMember& member : operation.group) {
-    line += member.name.key().substr(0, 2) + " " + wire::to_string(member.mode) + " ";
-  }
-  if (operation.group.empty()) {
-    line += operation.name.key().substr(0, 2) + " " + wire::to_string(operation.mode) + " ";
+  for (const GroupMember& member : locks_of(operation)) {
+    line += short_name(member.name.key()) + " " + wire::to_string(member.mode) + " ";
   }
   trace(line + "token " + std::to_string(operation.token) + " wait " +
         std::to_string(operation.wait_ns / kMicrosecond) + " us" +

@@ -24,6 +24,10 @@ inline std::string key_name(std::uint32_t key) {
   return name;
 }
 
+// For a trace.
+inline std::string short_name(const std::string& name) {
+  return name.substr(0, name.find_first_of("x~"));
+}
 // A pool has the number of its first item, which is in the same slot.
 inline std::uint32_t key_number(const std::string& name) {
   const auto item = ItemKey::parse(name);

@@ -231,6 +231,9 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
       if (member.key->unspoken.first == header.session_id) member.key->unspoken = {};
       if (member.key->chosen == header.session_id && !asked.queued) member.key->chosen = 0;
     }
+    if (asks.op == Op::kPlace) {
+      for (auto& [name, key] : keys_) key.chosen = key.chosen == header.session_id ? 0 : key.chosen;
+    }
     if (asks.op == Op::kCancel && wire::load<Reply>(records.data()).status == Status::kOk) {
       see_cancel(header.session_id, asks);
     }
@@ -415,7 +418,7 @@ void Monitor::see_advance(std::uint64_t session, Key& key, std::uint64_t token,
   key.lasting_advance = end_ns == kNever ? session : 0;
   if (end_ns != kNever) key.advance_end_ns = std::max(key.advance_end_ns, end_ns);
   if (events_.tracing()) {
-    events_.trace("node grants in advance " + key.name.substr(0, 2) + " token " +
+    events_.trace("node grants in advance " + short_name(key.name) + " token " +
                   std::to_string(token) + " to session " + std::to_string(session));
   }
 }

@@ -3,6 +3,7 @@
 
 #include "src/base/mark.hpp"
 #include "src/lock/lease_clock.hpp"
+#include "src/lock/ranks.hpp"
 #include "tests/sim/simulator/keys.hpp"
 #include "tests/sim/simulator/monitor.hpp"
 
@@ -185,7 +186,7 @@ void Monitor::check_tokens() {
     if (!advances_.contains(token)) check_order(granted);
     check_stakes(granted);
     if (events_.tracing()) {
-      events_.trace("node grants " + key.name.substr(0, 2) + " token " + text(token) +
+      events_.trace("node grants " + short_name(key.name) + " token " + text(token) +
                     " to session " + text(granted.session));
     }
     key.stakes[token] = {granted.session, granted.member->permits, 1, priority_of(*granted.asked)};
@@ -214,6 +215,12 @@ bool Monitor::is_before(const Asked& waiter, const Asked& granted) {
   if (waiter.arrival > arrived.arrival || priority_of(waiter) != priority_of(granted) ||
       may_be_passed(waiter, granted) ||
       waiter.members.front().key->once_chosen.contains(waiter.session))
+    return false;
+  // A wait that is overdue passes candidates.
+  if (wire::stands_by(wire::as<wire::AcquireRequest>(waiter.request)) &&
+      waiter.members.front().key->passes_left >= Ranks::kPassesMax &&
+      (granted.request.op != Op::kAcquire ||
+       !wire::stands_by(wire::as<wire::AcquireRequest>(granted.request))))
     return false;
   // Who stood in the queue before a restart has its place again.
   const bool back = (arrived.request.flags & wire::kWaitedBefore) != 0;

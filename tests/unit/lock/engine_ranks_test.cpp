@@ -17,6 +17,7 @@ class EngineRanks : public EngineFixture {
   void begin(bool is_strict = false) {
     EngineOptions options = small_options();
     options.term_max_ns = kLong;
+    options.term_default_ns = kLong / 2;
     options.namespaces = {{.id = 0, .has_strict_priorities = is_strict}};
     restart(options);
     for (Client& client : clients_) client = open(kLong / 2);
@@ -55,6 +56,7 @@ class EngineRanks : public EngineFixture {
   }
   void make_suspect(std::size_t who) {
     const std::uint32_t session = clients_.at(who).session;
+    acquire(clients_.at(who), "its own");  // only a holder is judged
     static_cast<void>(node_->obey({.session_id = node_->sessions().at(session).id,
                                    .session = session,
                                    .kind = OrderKind::kFail,

@@ -13,6 +13,7 @@ const std::map<Op, std::pair<Access, Access>> kNeeds{
     {Op::kAcquire, {Access::kWrite, Access::kRead}},
     {Op::kAcquireGroup, {Access::kWrite, Access::kRead}},
     {Op::kReclaim, {Access::kWrite, Access::kRead}},
+    {Op::kAcquireItem, {Access::kWrite, Access::kRead}},  // a shared one is a bad request
     {Op::kConvert, {Access::kWrite, Access::kNone}},
     {Op::kKeepFor, {Access::kWatch, Access::kWatch}},  // and a hold, or a handle and its right
     {Op::kEndKept, {Access::kWatch, Access::kWatch}},
@@ -62,7 +63,7 @@ class EngineRoles : public EngineFixture {
       return send_group(client, group_request(client, 1, 0, 0), {"a"}, mode).reply.status;
     Request request = numbered(client, op, "a", 0);
     request.mode = op == Op::kProbeReport ? Mode{} : mode;
-    if (op == Op::kList) {
+    if (op == Op::kList || op == Op::kAcquireItem) {
       std::array<wire::More, wire::kOpsSentMax - 1> page;
       Reply listed;
       node_->handle_group(client.session, request, page, context(), listed);
