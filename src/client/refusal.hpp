@@ -13,7 +13,7 @@ namespace driftlock::client {
 // `size`: of the lock as others use it; 0 if the node has not said it.
 inline std::string explain_mode_conflict(std::uint32_t size) {
   if (size == 0) return "the lock is in use in another mode or size";
-  if (size == kRwPermits) return "others use this name as a lock, not as a semaphore";
+  if (size == kRwPermits) return "others use this name as a lock, not as a semaphore or pool";
   return "others use this name as a semaphore of size " + std::to_string(size);
 }
 

@@ -88,8 +88,7 @@ KeyText ItemKey::text() const {
 bool is_meant_by(std::string_view key, std::string_view name) {
   if (!key.starts_with(name)) return false;
   const std::optional<ItemKey> item = ItemKey::parse(key);
-  return key == name ||
-         (item && (item->pool == name || key.size() == name.size() + kItemSuffixBytes));
+  return key == name || (item && item->pool == name);
 }
 
 // All 65,535 numbers miss the slot with a probability of 10^-28.

@@ -35,7 +35,7 @@ struct ItemKey {
   [[nodiscard]] KeyText text() const;
 };
 
-// Whether a person means this key by `name`: the key itself, its pool, or POOL,ITEM.
+// Whether a person means this key by `name`: the key itself, or its pool.
 [[nodiscard]] bool is_meant_by(std::string_view key, std::string_view name);
 
 // It takes about a thousand hashes.

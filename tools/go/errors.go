@@ -113,7 +113,7 @@ func detailOf(r *reply) string {
 	case 0:
 		return ""
 	case math.MaxUint16:
-		return ": others use this name as a lock, not as a semaphore"
+		return ": others use this name as a lock, not as a semaphore or pool"
 	default:
 		return fmt.Sprintf(": others use this name as a semaphore of size %d", size)
 	}

@@ -186,7 +186,8 @@ int release_many(ForceReleaseSettings settings, const Report& report) {
                            lock_label(hold));
   }
   if (result.holds.empty())
-    return report.fail(kExitRefused, "not_held", with_rest(result, "", nothing_fits(settings)));
+    return report.fail(kExitRefused, result.is_complete() ? "not_held" : "unknown",
+                       with_rest(result, "", nothing_fits(settings)));
   if (settings.is_confirmed) return release_holds(settings, std::move(result), report);
   const std::string advice = "nothing was released; with --yes the command takes the above, " +
                              std::to_string(result.holds.size()) + " in all";

@@ -19,18 +19,22 @@ void add_held(const SearchSettings& named, std::uint64_t token, const admin::Hol
       holders.push_back(name_claimant(holder) + " with token " + std::to_string(holder.token));
       tokens.push_back(holder.token);
     }
-    if (!holders.empty())
-      found.push_back({lock.namespace_id, ItemKey::parse(lock.key) ? lock.key : named.key,
-                       lock.namespace_id == named.namespace_id, joined(holders, ", "),
-                       lock.namespace_name, tokens});
+    if (holders.empty()) continue;
+    const bool is_item = lock.key != named.key && ItemKey::parse(lock.key);
+    found.push_back({lock.namespace_id, is_item ? lock.key : named.key,
+                     lock.namespace_id == named.namespace_id && !is_item, joined(holders, ", "),
+                     lock.namespace_name, tokens});
   }
 }
 
 int refuse_ambiguous(const SearchSettings& settings, const std::vector<HeldLockName>& found,
                      const Report& report) {
-  std::string message = "nothing was released: " + printable(settings.key) +
-                        " does not say which lock is meant; give its namespace with -n" +
-                        (found.size() > 1 ? ", or its --token" : "");
+  const bool is_pool = found[0].key != settings.key && ItemKey::parse(found[0].key);
+  std::string message =
+      "nothing was released: " + printable(settings.key) +
+      (is_pool ? " is a pool; name one of its items"
+               : " does not say which lock is meant; give its namespace with -n") +
+      (found.size() > 1 && !is_pool ? ", or its --token" : "");
   for (const HeldLockName& each : found) {
     message += "\n  -n " + std::to_string(each.namespace_id) + " " + printable(each.key) +
                "  is held by " + each.holders;

@@ -162,8 +162,8 @@ std::string nothing_found(const HoldersSettings& settings) {
   if (!settings.key.empty()) which = " for " + printable(settings.key);
   const bool anyone =
       settings.of_client.empty() && settings.of_host.empty() && settings.search.empty();
-  if (!anyone || settings.skip != 0 || !settings.prefix.empty())
-    return "no such lock is held or waited for";
+  if (settings.skip != 0) return "the list ends before this page";
+  if (!anyone || !settings.prefix.empty()) return "no such lock is held or waited for";
   if (settings.waiting) return "nobody waits" + which;
   if (!settings.key.empty()) return printable(settings.key) + " is free";
   return settings.namespace_id == 0 ? "nothing is locked" : "no such lock is held or waited for";

@@ -68,9 +68,9 @@ int clients_command(const SearchSettings& settings, const Report& report) {
                 for (const admin::Client& client : answer.clients)
                   lines += (lines.empty() ? "" : "\n") + describe_client(client);
                 return with_unknown(answer, lines,
-                                    is_filtered || settings.skip != 0
-                                        ? "no such client has a session"
-                                        : "no client has a session") +
+                                    settings.skip != 0 ? "the list ends before this page"
+                                    : is_filtered      ? "no such client has a session"
+                                                       : "no client has a session") +
                        (answer.truncated ? "\n... (--limit shows more, --skip later ones)" : "");
               });
 }

@@ -77,10 +77,9 @@ admin::LockSearch search_of(const SearchSettings& settings) {
 }
 
 std::string lock_label(const admin::NamedLock& lock) {
-  const std::size_t hidden = ItemKey::parse(lock.key) ? kItemSuffixBytes : 0;
   return (lock.namespace_name.empty() ? std::to_string(lock.namespace_id)
                                       : printable(lock.namespace_name)) +
-         ":" + printable(lock.key.substr(0, lock.key.size() - hidden));
+         ":" + printable(lock.key);
 }
 
 std::string name_claimant(const admin::Claimant& claimant) {

@@ -62,6 +62,7 @@ Result<admin::Claimant> find_waiter(const admin::Holders& answer, const std::str
 
 Result<admin::Claimant> choose_successor(const Settings& settings, const HeldLockName& lock,
                                          const std::string& candidate) {
+  if (ItemKey::parse(lock.key)) return Error{"--to is for locks, not for the items of a pool"};
   const Result<admin::Holders> answer = ask_all_holders(settings, search_for(lock), true);
   if (!answer.ok()) return answer.error();
   Result<admin::Claimant> waiter = find_waiter(answer.value(), candidate);

@@ -26,6 +26,23 @@ std::string word_before_token(const HoldSettings& settings) {
   return " " + std::to_string(settings.namespace_id) + ":" + std::to_string(slot) + ":";
 }
 
+// The node decides: the word may be of another service, or of a hold that has ended. A reader
+// within a reader counts too, because it would queue behind a writer that waits for the outer one.
+bool is_enclosed_by(Client& client, const HoldSettings& settings, const std::string& key) {
+  const std::string words = enclosing_holds() + " ";
+  const std::string word = word_before_token(settings);
+  const Result<LockClaims> claims = client.who(key);
+  if (!claims.ok()) return false;
+  int permits = 0;
+  bool is_enclosed = false;
+  for (const Claimant& each : claims->claimants) {
+    if (words.find(word + std::to_string(each.token) + " ") == std::string::npos) continue;
+    is_enclosed = true;
+    permits += each.permits;
+  }
+  return is_enclosed && permits + settings.permits > settings.permits_max;
+}
+
 }  // namespace
 
 void note_enclosing_hold(const HoldSettings& settings, std::uint64_t token) {
@@ -48,22 +65,15 @@ Status check_no_enclosing_freezer() {
   return done();
 }
 
-// The node decides: the word may be of another service, or of a hold that has ended. A reader
-// within a reader counts too, because it would queue behind a writer that waits for the outer one.
 bool must_not_wait_for_enclosing_hold(Client& client, const HoldSettings& settings) {
-  const std::string words = enclosing_holds() + " ";
-  const std::string word = word_before_token(settings);
-  if (words.find(word) == std::string::npos) return false;
-  const Result<LockClaims> claims = client.who(settings.key);
-  if (!claims.ok()) return false;
-  int permits = 0;
-  bool is_enclosed = false;
-  for (const Claimant& each : claims->claimants) {
-    if (words.find(word + std::to_string(each.token) + " ") == std::string::npos) continue;
-    is_enclosed = true;
-    permits += each.permits;
-  }
-  return is_enclosed && permits + settings.permits > settings.permits_max;
+  if (!enclosing_holds().contains(word_before_token(settings))) return false;
+  if (settings.any_of.empty()) return is_enclosed_by(client, settings, settings.key);
+  const client::LockName pool(settings.namespace_id, settings.key);
+  return std::ranges::all_of(settings.any_of, [&](const std::string& item) {
+    const ItemKey key{settings.key, item,
+                      suffix_of_item({pool.namespace_id, {pool.bytes.data(), pool.length}}, item)};
+    return is_enclosed_by(client, settings, std::string(key.text().view()));
+  });
 }
 
 }  // namespace driftlock::cli

@@ -115,11 +115,11 @@ Taken refused(Client& client, const wire::Reply& reply, const HoldSettings& sett
       taken.message = "the node's tables are full";
       break;
     case wire::Status::kDenied:
-      taken.message =
-          "this client may take no " + std::string(settings.shared ? "" : "exclusive ") +
-          "locks in namespace " + std::to_string(settings.namespace_id) +
-          (settings.priority == 0 ? "" : ", or not with this --priority or --ask-to-yield") +
-          "; `driftlock key list`, or its entry in auth.keys_file, says what it may";
+      taken.message = "this client may take no " +
+                      std::string(settings.shared ? "" : "exclusive ") + "locks" +
+                      (settings.priority == 0 ? "" : " with this --priority or --ask-to-yield") +
+                      " in namespace " + std::to_string(settings.namespace_id) +
+                      "; `driftlock key list`, or its entry in auth.keys_file, says what it may";
       break;
     case wire::Status::kBadVersion:
     case wire::Status::kModeConflict:
@@ -240,9 +240,18 @@ bool is_front_stopped(const HoldSettings& settings) {
   return settings.process != 0 && is_stopped(static_cast<pid_t>(settings.process));
 }
 
+// No signal tells the keeper of a SIGSTOP. A stopped candidate must not be named as a successor.
+std::optional<Signals::Arrived> await_signal(const HoldSettings& settings, Signals& signals,
+                                             Nanoseconds longest_ns) {
+  constexpr Nanoseconds kLookNs = 250 * kMillisecond;
+  if (!settings.lead) return signals.wait(longest_ns);
+  const auto signal = signals.wait(kLookNs);
+  return !signal && is_front_stopped(settings) ? Signals::Arrived{SIGTSTP} : signal;
+}
+
 // Ctrl-Z interrupts an attempt too: a suspended program leaves the queue.
 Taken take_once(Client& client, const HoldSettings& settings, Signals& signals,
-                const Report& report) {
+                const Report& report, const Readiness* readiness) {
   const bool is_enclosed = must_not_wait_for_enclosing_hold(client, settings);
   client::Operation operation = settings.acquire().value();
   if (is_enclosed) operation.wait_ns = 0;
@@ -268,7 +277,8 @@ Taken take_once(Client& client, const HoldSettings& settings, Signals& signals,
       tell_who_holds(client, settings, report);
       continue;
     }
-    const auto signal = signals.wait(told ? -1 : left);
+    if (readiness != nullptr) readiness->test(client);
+    const auto signal = await_signal(settings, signals, told ? -1 : left);
     if (!signal || ends_program(interrupted)) continue;
     if (!ends_program(signal->number) && signal->number != SIGTSTP) continue;
     interrupted = signal->number;
@@ -314,12 +324,12 @@ void report_step_down(Client& client, const HoldSettings& settings, const std::s
 }
 
 Taken take(Client& client, const HoldSettings& settings, Signals& signals, const Report& report,
-           Nanoseconds began_ns) {
+           Nanoseconds began_ns, const Readiness* readiness) {
   const bool is_limited = has_limited_wait(settings);
   const Nanoseconds end_ns = saturating_add(began_ns, is_limited ? settings.wait_ns : 0);
   for (HoldSettings attempt = settings;;) {
     if (is_limited) attempt.wait_ns = std::max<Nanoseconds>(end_ns - local_now_ns(), 1);
-    Taken taken = take_once(client, attempt, signals, report);
+    Taken taken = take_once(client, attempt, signals, report, readiness);
     const bool is_suspended = taken.exit_code == kExitSignal + SIGTSTP;
     if (!is_suspended && (!taken.may_pass || local_now_ns() >= end_ns)) return taken;
     if (const auto signal = pause_between_attempts(settings, signals))

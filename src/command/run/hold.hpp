@@ -9,6 +9,7 @@
 #include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
 #include "src/command/run/hold_settings.hpp"
+#include "src/command/run/readiness.hpp"
 #include "src/command/signals.hpp"
 
 namespace driftlock::cli {
@@ -43,7 +44,8 @@ struct Taken {
                                                                      Signals& signals);
 // A limited wait, which has begun at the local time `began_ns`, covers every failure that may pass.
 [[nodiscard]] Taken take(Client& client, const HoldSettings& settings, Signals& signals,
-                         const Report& report, Nanoseconds began_ns);
+                         const Report& report, Nanoseconds began_ns,
+                         const Readiness* readiness = nullptr);
 
 // Says who has the lock now. Call it after the release.
 void report_step_down(Client& client, const HoldSettings& settings, const std::string& cause,

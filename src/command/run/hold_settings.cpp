@@ -1,5 +1,7 @@
 #include "src/command/run/hold_settings.hpp"
 
+#include <filesystem>
+
 #include "hw/client/process_description.hpp"
 #include "src/base/printable.hpp"
 #include "src/base/text_lists.hpp"
@@ -144,6 +146,9 @@ Status check_job_options(const HoldSettings& settings) {
     return Error{"--check-every is 10ms to 1h"};
   if (!settings.check.empty() && settings.step_down_signal == 0)
     return Error{"--check and --step-down none exclude each other"};
+  std::error_code absent;
+  if (std::filesystem::file_size(settings.ready_file, absent) != 0 && !absent)
+    return Error{"--ready-file names a file with contents, which is not removed"};
   if (!settings.command.empty()) return done();
   return Error{std::string("what is to run while the lock is held? driftlock ") +
                (settings.lead ? "lead " : "run ") + printable(settings.key) + " -- COMMAND"};

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,6 +15,8 @@
 #include <vector>
 
 #include "hw/client/udp_transport.hpp"
+
+#include "src/command/run/process_tree.hpp"
 
 namespace driftlock::cli {
 namespace {
@@ -32,29 +35,46 @@ bool await_job() {
   return true;
 }
 
-pid_t start_check(const std::string& line, const Signals& signals) {
+// In a process of its own, which ends all that the check has started: when the check is over, or
+// at SIGTERM. All signals of interest are blocked here.
+[[noreturn]] void follow_check(const std::string& line, const Signals& signals) {
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
   const pid_t check = fork();
-  if (check != 0) {
-    if (check > 0) setpgid(check, check);
-    return std::max(check, 0);
+  if (check == 0) {
+    signals.restore();
+    const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+    dup2(nothing, STDIN_FILENO);
+    dup2(nothing, STDOUT_FILENO);
+    execl("/bin/sh", "sh", "-c", line.c_str(), nullptr);
+    _exit(EXIT_FAILURE);
   }
-  setpgid(0, 0);
-  signals.restore();
-  const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
-  dup2(nothing, STDIN_FILENO);
-  dup2(nothing, STDOUT_FILENO);
-  execl("/bin/sh", "sh", "-c", line.c_str(), nullptr);
-  _exit(EXIT_FAILURE);
+  sigset_t news;
+  sigemptyset(&news);
+  sigaddset(&news, SIGCHLD);
+  sigaddset(&news, SIGTERM);
+  int status = -1;
+  while (check > 0 && waitpid(check, &status, WNOHANG) == 0 &&
+         sigwaitinfo(&news, nullptr) != SIGTERM)
+    continue;
+  do signal_descendants(getpid(), SIGKILL);
+  while (wait(nullptr) > 0);
+  _exit(status == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
-// Ends the check if it is over or `is_late`, with all that it has started. True if it has
-// succeeded. A killed check may hang in the kernel, so it is added to `killed` and not waited for.
+pid_t start_check(const std::string& line, const Signals& signals) {
+  const pid_t follower = fork();
+  if (follower == 0) follow_check(line, signals);
+  return std::max(follower, 0);
+}
+
+// Ends the check if it is over or `is_late`. True if it has succeeded. A killed check may hang in
+// the kernel, so it is added to `killed` and not waited for.
 bool collect_check(pid_t& check, bool is_late, std::vector<pid_t>& killed) {
   siginfo_t ended{};
   if (check == 0) return false;
   waitid(P_PID, check, &ended, WEXITED | WNOHANG | WNOWAIT);
   if (ended.si_pid == 0 && !is_late) return false;
-  kill(-check, SIGKILL);
+  kill(check, SIGTERM);
   killed.push_back(std::exchange(check, 0));
   return ended.si_code == CLD_EXITED && ended.si_status == 0;
 }

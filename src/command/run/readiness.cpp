@@ -1,7 +1,6 @@
 #include "src/command/run/readiness.hpp"
 
 #include <fcntl.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -34,18 +33,38 @@ Status notify_service_manager() {
 }  // namespace
 
 Readiness::Readiness(const HoldSettings& settings) : settings_(settings) {
-  if (settings.notifies || !settings.ready_file.empty())
-    announced_ = Descriptor(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  std::array<int, 2> ends{};
+  if ((settings.notifies || !settings.ready_file.empty()) &&
+      pipe2(ends.data(), O_CLOEXEC | O_NONBLOCK) == 0) {
+    heard_ = Descriptor(ends[0]);
+    said_ = Descriptor(ends[1]);
+  }
   withdraw();
 }
 
-void Readiness::announce() const {
-  if (announced_.is_open() && eventfd_write(announced_.get(), 1) == 0) kill(getppid(), SIGCHLD);
+void Readiness::announce(bool is_ready) const {
+  if (said_.is_open() && is_ready_.exchange(is_ready) != is_ready &&
+      write(said_.get(), &is_ready, 1) == 1)
+    kill(getppid(), SIGCHLD);
+}
+
+void Readiness::test(Client& client) const {
+  if (!said_.is_open() || client.local_ns() < next_test_ns_) return;
+  next_test_ns_ = client.local_ns() + kSecond;
+  client::Operation query;
+  query.op = wire::Op::kQuery;
+  query.name_lock(settings_.namespace_id, settings_.key);
+  query.patience_ns = settings_.timeout_ns;
+  client.start(query, [this](client::OperationId, const Result<client::Completion>& answer) {
+    announce(answer.ok() && answer->verdict == client::Verdict::kAnswered);
+  });
 }
 
 void Readiness::publish(const Report& report) const {
-  eventfd_t count = 0;
-  if (!announced_.is_open() || eventfd_read(announced_.get(), &count) != 0) return;
+  std::optional<bool> is_ready;
+  for (char said = 0; heard_.is_open() && read(heard_.get(), &said, 1) == 1;) is_ready = said != 0;
+  if (!is_ready) return;
+  if (!*is_ready) return withdraw();
   if (const Status told = settings_.notifies ? notify_service_manager() : done(); !told.ok())
     report.note("--notify: " + told.error().message);
   if (settings_.ready_file.empty()) return;

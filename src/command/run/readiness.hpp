@@ -2,7 +2,10 @@
 // The keeper knows that. The front tells it, because systemd listens to the main process.
 #pragma once
 
+#include <atomic>
+
 #include "hw/os/descriptor.hpp"
+#include "src/client/blocking/client.hpp"
 #include "src/command/report.hpp"
 #include "src/command/run/hold_settings.hpp"
 
@@ -16,15 +19,20 @@ class Readiness {
   Readiness& operator=(const Readiness&) = delete;
   ~Readiness() { withdraw(); }
 
-  // In the keeper. SIGCHLD wakes the front.
-  void announce() const;
+  // In the keeper, from any thread. SIGCHLD wakes the front.
+  void announce(bool is_ready) const;
+  // In a keeper that waits: asks the lock's node now and then, and announces whether it answers.
+  void test(Client& client) const;
   // In the front: passes an announcement on.
   void publish(const Report& report) const;
   void withdraw() const;
 
  private:
   const HoldSettings& settings_;
-  Descriptor announced_;
+  Descriptor heard_;
+  Descriptor said_;
+  mutable std::atomic<bool> is_ready_ = false;
+  mutable Nanoseconds next_test_ns_ = 0;
 };
 
 }  // namespace driftlock::cli

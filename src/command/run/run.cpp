@@ -165,7 +165,7 @@ void report_start(const HoldSettings& settings, const Lock& lock, pid_t child,
 int run_with_lock(Client& client, AgentLink& agent, Lock& lock, const HoldSettings& settings,
                   const job::Terms& terms, const Front& front, Signals& signals,
                   const Report& report) {
-  setenv("DRIFTLOCK_KEY", settings.key.c_str(), 1);
+  setenv("DRIFTLOCK_KEY", (settings.any_of.empty() ? settings.key : lock.key()).c_str(), 1);
   setenv("DRIFTLOCK_TOKEN", std::to_string(lock.token()).c_str(), 1);
   if (!settings.any_of.empty()) setenv("DRIFTLOCK_ITEM", std::string(lock.item()).c_str(), 1);
   note_enclosing_hold(settings, lock.token());
@@ -237,12 +237,14 @@ int keep(HoldSettings settings, const Front& front, bool persists, Signals& sign
     if (persists && connection.exit_code == kExitUnreachable) stand_again(front);
     return report.fail(kExitRunFailed, "no_session", connection.message);
   }
-  front.readiness->announce();
+  front.readiness->announce(true);
   const job::Terms terms = plan_job(*connection.client, settings, report);
-  Taken taken = take(*connection.client, settings, signals, report, connection.began_ns);
+  Taken taken =
+      take(*connection.client, settings, signals, report, connection.began_ns, front.readiness);
   if (!taken.lock && persists && (taken.may_pass || taken.exit_code == kExitUnreachable))
     stand_again(front);
   if (!taken.lock) return report.fail(run_code(taken, settings), taken.reason, taken.message);
+  front.readiness->announce(true);
   return run_with_lock(*connection.client, *agent, *taken.lock, settings, terms, front, signals,
                        report);
 }

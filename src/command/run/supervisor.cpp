@@ -125,6 +125,9 @@ void Supervisor::reap() {
 }
 
 void Supervisor::step_down_if_another_waits(Signals& signals) {
+  if (!std::exchange(has_told_of_check_, true) && stderr_has_room())
+    report_.note(
+        "the command keeps failing its check; it steps down once a healthy candidate waits");
   client::Operation query;
   query.op = wire::Op::kQuery;
   query.name_lock(client_.namespace_id(), lock_.key());

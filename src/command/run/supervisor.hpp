@@ -71,6 +71,7 @@ class Supervisor final : private job::JobHost {
   pid_t group_ = 0;  // the command's process group
   int status_ = 0;
   UpInstant suspended_at_;
+  bool has_told_of_check_ = false;
   // And a healthy candidate waits. writer: the client's thread.
   const std::shared_ptr<std::atomic<bool>> has_failed_check_ =
       std::make_shared<std::atomic<bool>>();

@@ -163,7 +163,8 @@ wire::ClaimantRecord Ledger::claimant(const Claim& claim) const {
 }
 
 wire::Mode Ledger::mode_of(std::uint32_t holder) const {
-  if (locks.lock(locks.lock_of(holder)).permits_max != kRwPermits) return wire::Mode::kSemaphore;
+  const std::uint16_t size = locks.lock(locks.lock_of(holder)).permits_max;
+  if (size != kRwPermits && size != kPoolPermits) return wire::Mode::kSemaphore;
   return locks.claim(holder).permits == kRwPermits ? wire::Mode::kExclusive : wire::Mode::kShared;
 }
 

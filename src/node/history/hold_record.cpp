@@ -176,7 +176,7 @@ HoldRecord record_of(const HoldEvent& event, std::shared_ptr<HoldOwner> owner) {
 }
 
 wire::Mode mode_of(std::uint16_t permits, std::uint16_t permits_max) {
-  if (permits_max != kRwPermits) return wire::Mode::kSemaphore;
+  if (permits_max != kRwPermits && permits_max != kPoolPermits) return wire::Mode::kSemaphore;
   return permits == kRwPermits ? wire::Mode::kExclusive : wire::Mode::kShared;
 }
 
@@ -214,7 +214,7 @@ std::string_view reason_of(HoldStep step) {
     case HoldStep::kGivenUp:
       return "given_up";
     case HoldStep::kYielded:
-      return "yielded";
+      return "asked_to_yield";
     case HoldStep::kCheckFailed:
       return "check_failed";
     case HoldStep::kWaitTimedOut:

@@ -12,7 +12,7 @@ import statistics
 import time
 
 from harness import fetch, metric, until
-from netns import Process
+from netns import Process, run
 from service import run_cases
 
 
@@ -75,10 +75,11 @@ def case_only_the_named_standby_starts_through_the_death_of_their_node(service):
 def case_holder_stays_unless_the_candidate_can_follow(service):
     service.start()
     election = Election(service)
-    *_, frozen = (election.stand(name) for name in "abc")
-    frozen.send_signal(signal.SIGSTOP)
+    *_, frozen, stopped = (election.stand(name, "--term", "30s") for name in "abcd")
     for child in pathlib.Path(f"/proc/{frozen.pid}/task/{frozen.pid}/children").read_text().split():
         os.kill(int(child), signal.SIGSTOP)
+    stopped.send_signal(signal.SIGSTOP)
+    until("a stopped candidate leaves", lambda: all(each["text"] != "d" for each in election.claimants()))
     for name, why in ("nobody", "does not wait"), ("a", "does not wait"), ("c", "cannot be next"), ("", "not wait"):
         code, said = election.switch_to(name)
         assert code != 0 and "stays with its holder" in said and why in said, said
@@ -108,13 +109,13 @@ def case_preferred_leader_returns(service):
         until("the other stands by", lambda: len(election.claimants()) == 2)
         preferred.stop()
         election.await_leaders(leaders + "b")
-    assert election.reasons().count("yielded") == 2
+    assert election.reasons().count("asked_to_yield") == 2
 
 
 def case_hung_leader_is_replaced_only_by_a_waiting_candidate(service):
     service.start()
     election, folder = Election(service), service.folder
-    check = f"echo $DRIFTLOCK_TOKEN >>{folder}/checks; [ ! -e {folder}/hangs ] || sleep 600"
+    check = f"echo $DRIFTLOCK_TOKEN >>{folder}/checks; [ ! -e {folder}/hangs ] || timeout 600 tail -f {folder}/checks; true"
     election.stand("a", "--check", check)
     standby = election.stand("b")
     until("it is checked", (folder / "checks").exists)
@@ -124,6 +125,7 @@ def case_hung_leader_is_replaced_only_by_a_waiting_candidate(service):
     election.await_leaders("ab")
     print(f"replaced after {float(election.lines()[-1][2]) - hung_at:.1f} s")
     until("the history names the cause", lambda: "check_failed" in election.reasons())
+    until("no check is left", lambda: not run(["pgrep", "-f", f"^tail -f {folder}"], check=False))
     (folder / "hangs").unlink()
     standby.stop()
     election.await_leaders("aba")
@@ -164,6 +166,10 @@ def case_standby_shows_that_it_is_ready(service):
         return metric(fetch(service.site(1), "http://127.0.0.1:9478/metrics"), "driftlock_elections_leaderless")
 
     until("nobody leads", leaderless)
+    service.kill()
+    until("the file is gone", lambda: not ready.exists())
+    service.start()
+    until("the file is back", ready.exists)
     standby.stop()
     assert not ready.exists()
     until("nobody waits", lambda: not leaderless())

@@ -100,7 +100,9 @@ def case_items_outlast_a_restart_and_come_and_go(service):
     for _ in range(3):
         with other.lock("p", any_of=["a", "b"], wait=60) as lock:
             assert lock.item == "b" and lock.token > held["b"].token
-    service.ask(1, "force-release", "p,a")
+    code, said = service.command(1, "force-release", "p")
+    assert code == 1 and "is a pool" in said and held["a"].key in said, said
+    service.ask(1, "unlock", held["a"].key)
     assert other.lock("p", any_of=["a"], wait=60).token > held["a"].token
 
 
@@ -139,6 +141,17 @@ def case_an_item_is_an_ordinary_lock(service):
         assert service.command(1, "run", "p", *words, "--", "true")[0] == 2, words
 
 
+def case_a_job_uses_its_item_and_does_not_wait_for_itself(service):
+    service.start()
+    outer, own = ("run", "p", "--any-of", "0", "--"), " ".join(service.command_line(1))
+    job = f"{own} value $DRIFTLOCK_KEY --set mine && {own} value $DRIFTLOCK_KEY"
+    assert service.command(1, *outer, "sh", "-c", job)[1].endswith("mine\n")
+    code, said = service.command(1, *outer, *service.command_line(1, *outer, "true"))
+    assert code == 125 and "never end" in said, said
+    inner = service.command_line(1, "run", "p", "--any-of", "0,1", "--", "printenv", "DRIFTLOCK_ITEM")
+    assert service.command(1, *outer, *inner) == (0, "1\n")
+
+
 def case_a_holder_yields_within_its_grace_and_all_views_show_it(service):
     service.start()
     log = service.folder / "log"
@@ -157,7 +170,7 @@ def case_a_holder_yields_within_its_grace_and_all_views_show_it(service):
         assert log.read_text() == "low ends\n"
     assert later.wait() == 0
     first = min(service.ask(1, "history", "gpus")["holds"], key=lambda hold: hold["token"])
-    assert (first["item"], first["priority"], first["reason"]) == ("0", 3, "yielded"), first
+    assert (first["item"], first["priority"], first["reason"]) == ("0", 3, "asked_to_yield"), first
 
 
 def case_a_key_limits_priority_and_yield(service):

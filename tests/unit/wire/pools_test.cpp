@@ -55,8 +55,8 @@ TEST(ItemKey, IsInTheSlotOfItsPool) {
   EXPECT_EQ(slot_of({7, key.bytes()}), slot_of(name));
   EXPECT_EQ(ItemKey::parse(key.view()).value().pool, "a,pool");
   EXPECT_EQ(ItemKey::parse(key.view()).value().item, "x~1");
-  EXPECT_TRUE(is_meant_by(key.view(), "a,pool") && is_meant_by(key.view(), "a,pool,x~1"));
-  EXPECT_FALSE(is_meant_by(key.view(), "a") || is_meant_by(key.view(), "a,pool,x"));
+  EXPECT_TRUE(is_meant_by(key.view(), "a,pool") && is_meant_by(key.view(), key.view()));
+  EXPECT_FALSE(is_meant_by(key.view(), "a") || is_meant_by(key.view(), "a,pool,x~1"));
   for (const char* plain : {"job", "a,~0001", ",b~0001", "a,b~000G", "ab~0001"})
     EXPECT_FALSE(ItemKey::parse(plain)) << plain;
 }

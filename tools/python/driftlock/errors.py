@@ -76,7 +76,7 @@ REFUSALS: dict[Status, type[Refused]] = {Status.BUSY: Busy, Status.TIMEOUT: Wait
 
 def refusal(what: str, status: Status, deadlocked: bool = False, size: int = 0) -> Refused:
     if size and status == Status.MODE_CONFLICT:
-        use = "a lock, not as a semaphore" if size == 0xFFFF else f"a semaphore of size {size}"
+        use = "a lock, not as a semaphore or pool" if size == 0xFFFF else f"a semaphore of size {size}"
         return Refused(what, status, f"others use this name as {use}")
     if deadlocked and status == Status.TIMEOUT:
         return Deadlock(what, status, "a deadlock: its holder waits for a lock of this client; "

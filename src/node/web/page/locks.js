@@ -17,7 +17,7 @@ const escaped = (text) => text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029\ufef
   return found === "\n" ? "\\n" : found < "\x80" ? `\\x${digits.slice(2)}` : `\\u${digits}`;
 });
 
-const label_of = (lock) => `${lock.namespace_name ?? lock.namespace}:${escaped(lock.pool ? `${lock.pool},${lock.item}` : lock.key)}`;
+const label_of = (lock) => `${lock.namespace_name ?? lock.namespace}:${escaped(lock.key)}`;
 
 function link_to(lock) {
   const link = element("a", { text: label_of(lock), className: "key" });
