@@ -120,10 +120,10 @@ tests:
       - series: 'driftlock_waiters{job="driftlock",instance="a"}'
         values: '0+1x120'
     promql_expr_test:
-      - expr: driftlock:grants:rate1m
+      - expr: round(driftlock:grants:rate1m * 1e9) / 1e9  # releases of Prometheus differ in the last bit
         eval_time: 10m
         exp_samples:
-          - {labels: 'driftlock:grants:rate1m{job="driftlock",instance="a"}', value: 24}
+          - {labels: '{job="driftlock",instance="a"}', value: 24}
       - expr: driftlock:waited_grants:ratio5m
         eval_time: 10m
         exp_samples:
