@@ -37,6 +37,13 @@ StampRules stamp_rules(std::string_view driver) {
             ": set port.stamps_phc if the kernel keeps this card's PHC; if not, port.stamps = "
             "\"counter\" starts the card's timer"};
   }
+  if (driver == "net_iavf") {
+    return {.by_timesync = true,
+            .advice =
+                ": iavf needs DPDK 26.11, and its physical function's PHC in port.stamps_phc; with "
+                "an older DPDK, set port.stamps = \"phc\" too",
+            .reads_slowly = true};
+  }
   return {false, false, ": if the stamps are a PHC's nanoseconds, set port.stamps = \"phc\""};
 }
 
@@ -59,7 +66,7 @@ Status HardwareStamps::open(const std::function<void()>& pause) {
     const std::optional<PairedReading> device = device_ ? device_() : std::nullopt;
     const std::optional<PairedReading> phc = phc_ ? phc_() : std::nullopt;
     if (device) {
-      clock_.add(device->value, device->ticks);
+      if (!prefers_phc()) clock_.add(device->value, device->ticks);
       against_ticks.push_back({device->value, in_ns(device->ticks), in_ns(device->width_ticks)});
     }
     if (phc) phc_alone.push_back(*phc);
@@ -73,7 +80,7 @@ Status HardwareStamps::open(const std::function<void()>& pause) {
     return done();
   }
   used_ = true;
-  by_phc_ = against_ticks.empty();
+  by_phc_ = against_ticks.empty() || prefers_phc();
   for (const PairedReading& phc : phc_alone) {
     if (by_phc_) clock_.add(phc.value, phc.ticks);
   }
@@ -84,7 +91,8 @@ Status HardwareStamps::judge(std::span<const StampReading> against_phc,
                              std::span<const StampReading> against_ticks,
                              std::size_t phc_readings) {
   if (options_.policy == StampPolicy::kPhc) return judge_phc(against_phc, phc_readings);
-  if (against_ticks.empty()) {
+  if (prefers_phc() && !against_phc.empty()) return judge_phc(against_phc, phc_readings);
+  if (against_ticks.empty() || prefers_phc()) {
     if (options_.policy == StampPolicy::kAuto && options_.rules.may_be_phc && phc_)
       return judge_phc(against_phc, phc_readings);
     return Error{std::string("the NIC stamps packets but its clock cannot be read") +

@@ -37,6 +37,9 @@ struct StampRules {
   bool may_be_phc = false;  // `auto` tries the PHC if the driver's clock cannot be read
   const char* advice = "";  // if neither can be read
   bool has_stamps = true;   // false: the driver offers stamps, but its buffers have none of a NIC
+  // A reading is a message to another driver, and too rough to map stamps by. It only shows whether
+  // they are the PHC's nanoseconds.
+  bool reads_slowly = false;
 };
 [[nodiscard]] StampRules stamp_rules(std::string_view driver);
 
@@ -72,6 +75,9 @@ class HardwareStamps {
                              std::span<const StampReading> against_ticks, std::size_t phc_readings);
   [[nodiscard]] Status judge_phc(std::span<const StampReading> against_phc,
                                  std::size_t phc_readings);
+  [[nodiscard]] bool prefers_phc() const {
+    return options_.rules.reads_slowly && options_.policy != StampPolicy::kCounter;
+  }
   [[nodiscard]] Nanoseconds in_ns(std::uint64_t ticks) const;
 
   HardwareStampsOptions options_;
@@ -79,7 +85,7 @@ class HardwareStamps {
   Read phc_;
   DeviceClock clock_;
   bool used_ = false;
-  bool by_phc_ = false;  // the mapping uses the PHC, because the stamp clock cannot be read
+  bool by_phc_ = false;  // the mapping uses the PHC, and not the stamp clock
   std::string remark_;
   std::uint64_t next_calibration_ = 0;  // ticks
 };

@@ -293,7 +293,8 @@ bool DpdkDevice::wants_stamps(const DpdkPortOptions& options) {
   const bool readable = rules_.by_timesync
                             ? has_running_clock()
                             : rte_eth_read_clock(traits_.port_id, &count) != -ENOTSUP;
-  if (readable || (rules_.may_be_phc && options.read_phc)) return true;
+  const bool maps_itself = readable && !rules_.reads_slowly;
+  if (maps_itself || ((readable || rules_.may_be_phc) && options.read_phc)) return true;
   remarks_.push_back("the stamps of " + options.device +
                      " are not used, since its clock cannot be read" + rules_.advice);
   return false;

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -221,6 +222,34 @@ TEST(HardwareStamps, AnIsolatedMlx5OrAnIceIsMappedByThePhcOrSaysWhatItNeeds) {
     EXPECT_FALSE(alone.used());
     EXPECT_NE(alone.remark().find("port.stamps_phc"), std::string::npos) << driver;
   }
+}
+
+TEST(HardwareStamps, AnIavfIsComparedWithThePhcAndMappedByIt) {
+  Bench bench;
+  HardwareStampsOptions options = stamp_options(StampPolicy::kAuto);
+  options.rules = stamp_rules("net_iavf");
+  EXPECT_TRUE(options.rules.by_timesync);
+  std::uint64_t ahead_ns = 0;
+  // The physical function reads the clock at once, but its answer takes 1 ms.
+  const auto by_message = [&]() -> std::optional<PairedReading> {
+    const std::uint64_t value = Bench::kEpoch + bench.elapsed_ns() + ahead_ns;
+    bench.ticks += 2'000'000;
+    return PairedReading{value, bench.ticks - 1'000'000, 2'000'000};
+  };
+  const auto opened = [&](HardwareStamps::Read device, HardwareStamps::Read phc) {
+    auto stamps = std::make_unique<HardwareStamps>(options, std::move(device), std::move(phc));
+    EXPECT_TRUE(stamps->open(bench.pause()).ok());
+    return stamps;
+  };
+  const auto stamps = opened(by_message, bench.phc());
+  ASSERT_TRUE(stamps->used()) << stamps->remark();
+  stamps->calibrate([&] { return bench.ticks; });
+  EXPECT_NEAR(static_cast<double>(stamps->map().to_ticks(Bench::kEpoch + bench.elapsed_ns())),
+              static_cast<double>(bench.ticks), 1000.0);
+  EXPECT_FALSE(opened(by_message, nullptr)->used());
+  EXPECT_TRUE(opened(nullptr, bench.phc())->remark().contains("DPDK 26.11"));
+  ahead_ns = 37 * kSecond;  // the PHC of another card
+  EXPECT_FALSE(opened(by_message, bench.phc())->used());
 }
 
 TEST(HardwareStamps, ReadsASlowDeviceSeldom) {
