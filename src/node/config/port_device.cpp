@@ -16,7 +16,11 @@ constexpr std::uint32_t kFillRingBuffers =
     2048 + 64;                                // of an AF_XDP socket, and for the pool's gaps
 constexpr std::uint32_t kBuffersInUse = 448;  // in the lcore's cache, and in a burst
 constexpr std::int64_t kBuffersPerMib = 430;
-constexpr std::int64_t kDriverMib = 4;
+constexpr std::int64_t kVirtualDriverMib = 4;
+// A NIC's own driver also keeps its tables and its firmware in DPDK's memory. It gets as much as
+// the default of port.memory_mib leaves it beside one lcore.
+constexpr std::int64_t kPciDriverMib = 54;
+constexpr std::int64_t kRingEntriesPerMib = 8192;  // descriptors of both directions, with records
 
 // lspci leaves domain 0 out.
 std::string with_domain(const std::string& name) {
@@ -110,7 +114,10 @@ std::int64_t PortDevice::memory_mib() const {
   const std::int64_t further =
       is_af_xdp() ? std::max<std::int64_t>(queue_count() - options_.lcores, 0) : 0;
   const std::int64_t buffers = options_.buffers * options_.lcores + further * queue_buffers();
-  return std::max(options_.memory_mib, buffers / kBuffersPerMib + kDriverMib);
+  const std::int64_t rings_mib = options_.lcores * (1 + options_.ring_size / kRingEntriesPerMib);
+  const std::int64_t driver_mib =
+      pci_addresses().empty() ? kVirtualDriverMib : kPciDriverMib + rings_mib;
+  return std::max(options_.memory_mib, buffers / kBuffersPerMib + driver_mib);
 }
 
 std::string pci_path(const std::string& address) {
