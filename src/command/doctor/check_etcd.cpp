@@ -6,6 +6,7 @@
 
 #include "src/command/doctor/finding.hpp"
 #include "src/command/doctor/machine.hpp"
+#include "src/command/setup/etcd_release.hpp"
 #include "src/node/etcd/etcd_coordinator.hpp"
 
 namespace driftlock::doctor {
@@ -73,6 +74,16 @@ Finding check_endpoint(const Site& site, const std::string& endpoint) {
   return {kEtcdCheck, Level::kGood, endpoint + " is healthy, and lets the node write by gRPC", ""};
 }
 
+Findings check_etcd_release(const std::string& needed) {
+  const std::string installed = cli::installed_etcd_release();
+  if (!cli::is_older_release(installed, needed)) return {};
+  return {{kEtcdCheck,
+           Level::kError,
+           "this machine has etcd " + installed + ", but the cluster runs etcd " + needed,
+           "an older etcd cannot join, so this node's member does not start",
+           {"# install etcd " + needed + " on this machine", "systemctl restart driftlock-etcd"}}};
+}
+
 // The configuration may name members that have been replaced since.
 Findings check_own_etcd(const Site& site) {
   const OwnEtcd etcd(site.options.cluster);
@@ -82,12 +93,16 @@ Findings check_own_etcd(const Site& site) {
   const std::vector<std::string> mend{"systemctl enable --now driftlock-etcd   # on each node",
                                       "journalctl -u driftlock-etcd -n 50"};
   const Result<EtcdOptions> options = etcd_options(site.options.cluster);
+  std::optional<EtcdMembership> membership;
   const Result<EtcdMembers> members =
-      options.ok() ? EtcdMembership(etcd).list(options->endpoints) : options.error();
+      options.ok() ? membership.emplace(etcd).list(options->endpoints) : options.error();
   if (!members.ok())
     return {{kEtcdCheck, Level::kError, "the node cannot reach the cluster's own etcd",
              members.error().message, mend}};
   Findings findings;
+  if (membership &&
+      std::ranges::count(members.value(), etcd.peer_url(), &EtcdMember::peer_url) != 0)
+    findings = check_etcd_release(membership->cluster_release());
   for (const EtcdMember& member : members.value()) {
     findings.push_back(member.client_url.empty()
                            ? Finding{kEtcdCheck, Level::kWarning,

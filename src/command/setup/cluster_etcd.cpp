@@ -2,11 +2,8 @@
 // necessary, and becomes the program etcd. The unit driftlock-etcd runs it.
 // `driftlock cluster compact`: frees the space of that etcd.
 #include <fcntl.h>
-#include <spawn.h>
 #include <sys/file.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -18,6 +15,7 @@
 #include "hw/tls/certificates.hpp"
 #include "src/command/settings.hpp"
 #include "src/command/setup/cluster_plan.hpp"
+#include "src/command/setup/etcd_release.hpp"
 #include "src/command/words.hpp"
 #include "src/node/etcd/etcd_coordinator.hpp"
 
@@ -136,29 +134,11 @@ class MemberStart {
   EtcdMembership membership_{etcd_};
 };
 
-// The output of `etcd --version`; empty if etcd does not start.
-std::string etcd_version(char* const* environment) {
-  const Descriptor output(memfd_create("version", MFD_CLOEXEC));
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_adddup2(&files, output.get(), STDOUT_FILENO);
-  std::array<std::string, 2> words{"etcd", "--version"};
-  const std::array<char*, 3> arguments{words[0].data(), words[1].data(), nullptr};
-  pid_t etcd = 0;
-  if (posix_spawnp(&etcd, "etcd", &files, nullptr, arguments.data(), environment) == 0)
-    waitpid(etcd, nullptr, 0);
-  posix_spawn_file_actions_destroy(&files);
-  std::array<char, 256> text{};
-  return pread(output.get(), text.data(), text.size() - 1, 0) > 0 ? text.data() : "";
-}
-
 // A machine may get a new source address after its certificate was issued. The check of that
 // address would keep nobody out, since every node can issue certificates. etcd 3.6 has renamed the
 // flag, and 3.7 knows only the new name.
-std::string flag_for_any_source(const std::string& version) {
-  const bool is_before_3_6 =
-      version.contains("etcd Version: 3.4.") || version.contains("etcd Version: 3.5.");
-  return std::string(is_before_3_6 ? "--experimental-" : "--") +
+std::string flag_for_any_source() {
+  return std::string(is_older_release(installed_etcd_release(), "3.6") ? "--experimental-" : "--") +
          "peer-skip-client-san-verification";
 }
 
@@ -179,9 +159,9 @@ Error become_etcd(const OwnEtcd& etcd, EtcdFlags words) {
         {side + "client-cert-auth", side + "trusted-ca-file=" + etcd.tls().authorities,
          side + "cert-file=" + etcd.tls().certificate, side + "key-file=" + etcd.tls().key});
   }
-  std::string on_arm = "ETCD_UNSUPPORTED_ARCH=arm64";  // etcd 3.4 starts on arm64 only with this
+  std::string on_arm = kEtcdVariable;
   const std::array<char*, 2> environment{on_arm.data(), nullptr};
-  words.push_back(flag_for_any_source(etcd_version(environment.data())));
+  words.push_back(flag_for_any_source());
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);

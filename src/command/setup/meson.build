@@ -5,5 +5,6 @@ command_setup_sources = files(
   'cluster_init.cpp',
   'cluster_plan.cpp',
   'dev.cpp',
+  'etcd_release.cpp',
   'keygen.cpp',
   'private_node.cpp')

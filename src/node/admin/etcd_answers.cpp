@@ -13,7 +13,8 @@ void judge_etcd_members(const ClusterReport& report, Problems& problems) {
     if (!member.is_silent && !member.is_learner) continue;
     text += (text.empty() ? "etcd's member " : "; ") + member.name +
             (member.name.empty() ? "at " : " at ") + member.peer_url +
-            (member.is_silent ? " does not answer" : " has no vote yet");
+            (member.is_silent ? " does not answer" : " has no vote yet") +
+            why_not_joined(member, members);
   }
   // With so few members, the next restart would cost etcd its majority.
   const bool is_fragile = text.empty() && !members.empty() && members.size() < 3;

@@ -31,6 +31,14 @@ HttpCall version_call(const EtcdMember& member) {
   return {.url = member.client_url + "/version"};
 }
 
+// etcd tells "3.5.0", or "not_decided".
+std::string cluster_release_in(const HttpResponse& response) {
+  const auto answer = nlohmann::json::parse(response.body, nullptr, false);
+  if (!answer.contains("etcdcluster") || !answer["etcdcluster"].is_string()) return "";
+  const std::string version = printable(answer["etcdcluster"].get<std::string>());
+  return version.contains('.') ? version.substr(0, version.rfind('.')) : "";
+}
+
 Result<EtcdMembers> members_in(const HttpResponse& response) {
   if (!response.failure.empty()) return Error{response.failure};
   if (response.status != 200) return Error{etcd_refusal(response.status, response.body)};
@@ -62,6 +70,14 @@ std::vector<std::string> voter_urls(const EtcdMembers& members) {
   return urls;
 }
 
+std::string why_not_joined(const EtcdMember& member, const EtcdMembers& members) {
+  const auto telling = std::ranges::find_if(
+      members, [](const EtcdMember& each) { return !each.cluster_release.empty(); });
+  if (!member.client_url.empty() || telling == members.end()) return "";
+  return ", and has never started: it needs etcd " + telling->cluster_release +
+         " or later, which `driftlock doctor` checks on that machine";
+}
+
 HttpResponse EtcdMembership::await(HttpCall call) {
   HttpResponse answer;
   call.timeout_ns = std::max(call.timeout_ns, limit_ns_);
@@ -84,6 +100,10 @@ Result<EtcdMembers> EtcdMembership::list(const std::vector<std::string>& endpoin
 
 bool EtcdMembership::answers(const EtcdMember& member) {
   return !member.client_url.empty() && await(version_call(member)).status == 200;
+}
+
+std::string EtcdMembership::cluster_release() {
+  return cluster_release_in(await({.url = endpoint_ + "/version"}));
 }
 
 Result<EtcdMembers> EtcdMembership::add_learner(const std::string& peer_url) {
@@ -150,6 +170,7 @@ void EtcdMemberWatch::take_list(HttpClient& http, const std::string& endpoint, E
     const auto known = std::ranges::find(members_, member.id, &EtcdMember::id);
     member.is_silent = member.client_url.empty() || (known != members_.end() && known->is_silent);
     member.was_asked = known != members_.end() && known->was_asked;
+    if (known != members_.end()) member.cluster_release = known->cluster_release;
     if (member.client_url.empty()) continue;
     HttpCall call = version_call(member);
     call.on_end = [this, &http, endpoint, id = member.id](const HttpResponse& response) {
@@ -157,6 +178,7 @@ void EtcdMemberWatch::take_list(HttpClient& http, const std::string& endpoint, E
       if (asked == members_.end()) return;
       asked->is_silent = response.status != 200;
       asked->was_asked = true;
+      asked->cluster_release = cluster_release_in(response);
       // etcd refuses the promotion while the learner is behind.
       if (asked->is_learner && !asked->is_silent)
         start(http, member_call(endpoint, "promote", {{"ID", id}}));

@@ -26,12 +26,17 @@ struct EtcdMember {
   bool is_learner = false;
   // Only EtcdMemberWatch sets these.
   bool is_silent = false;
-  bool was_asked = false;  // false: the first answer is still awaited
+  bool was_asked = false;         // false: the first answer is still awaited
+  std::string cluster_release{};  // as this member tells it: "3.5"
 };
 using EtcdMembers = std::vector<EtcdMember>;
 
 // The client URLs of the members that have a vote.
 [[nodiscard]] std::vector<std::string> voter_urls(const EtcdMembers& members);
+
+// For a member that has never started: the release that it needs, as a clause that begins with
+// a comma. Otherwise empty.
+[[nodiscard]] std::string why_not_joined(const EtcdMember& member, const EtcdMembers& members);
 
 // Lists and changes the members. Every call blocks. Requires HttpClient::is_installed().
 class EtcdMembership {
@@ -42,6 +47,8 @@ class EtcdMembership {
   // Asks the endpoints in turn. The changes below go to the endpoint that has answered.
   [[nodiscard]] Result<EtcdMembers> list(const std::vector<std::string>& endpoints);
   [[nodiscard]] bool answers(const EtcdMember& member);
+  // The oldest release that can join: "3.5". Empty if etcd does not tell. Requires list().
+  [[nodiscard]] std::string cluster_release();
   // Both return the members after the change.
   [[nodiscard]] Result<EtcdMembers> add_learner(const std::string& peer_url);
   [[nodiscard]] Result<EtcdMembers> remove(const EtcdMember& member);

@@ -137,6 +137,24 @@ def case_each_release_of_etcd_gets_a_flag_that_it_knows(service: Service) -> Non
             prefix + "peer-skip-client-san-verification"], said
 
 
+def case_an_older_etcd_is_named(service: Service) -> None:
+    """A stand-in tells an old version, and ends as an etcd does that cannot join."""
+    [first] = found(service, 1)
+    release = first.run("etcd", "--version").split()[2].rpartition(".")[0]
+    late = Machine(service, 2)
+    late.run("sh", "-ec", 'mv /run/bin/etcd /run/bin/newer; printf %s "$0" >/run/bin/etcd; chmod 755 /run/bin/etcd',
+             '#!/bin/sh\necho "etcd Version: 3.3.27"; [ "$1" = --version ]\n')
+    first.add(late)
+    assert late.etcd.wait() != 0
+    until("status tells the release", lambda: f"needs etcd {release} or" in first.problems().get("etcd_member", ""))
+    said = late.run("driftlock", "doctor", "--only=etcd", check=False)
+    assert f"this machine has etcd 3.3, but the cluster runs etcd {release}" in said, said
+    late.run("mv", "/run/bin/newer", "/run/bin/etcd")
+    late.start_etcd()
+    settle([first, late])
+    assert "this machine has etcd" not in late.run("driftlock", "doctor", "--only=etcd")
+
+
 def case_two_founders_start_late_together(service: Service) -> None:
     made = service.folder / "made"
     run([COMMAND, "cluster", "init", "--in-place", "-o", made, *(f"127.0.0.{number}" for number in range(1, 6))])
