@@ -14,6 +14,8 @@
 namespace driftlock {
 namespace {
 
+constexpr unsigned kModes = IFF_UP | IFF_PROMISC | IFF_ALLMULTI;
+
 // One question about an interface; false if it has no answer.
 bool ask(unsigned long request, const std::string& interface, ifreq& question) {
   if (interface.empty() || interface.size() >= sizeof(question.ifr_name)) return false;
@@ -119,6 +121,31 @@ bool stamp_all_packets(const std::string& interface) {
   if (!ask_with(SIOCGHWTSTAMP, interface, &config)) config.tx_type = HWTSTAMP_TX_ON;
   if (config.rx_filter == HWTSTAMP_FILTER_ALL) return true;
   config.rx_filter = HWTSTAMP_FILTER_ALL;
+  return ask_with(SIOCSHWTSTAMP, interface, &config);
+}
+
+std::optional<InterfaceSettings> settings_of(const std::string& interface) {
+  const std::optional<int> mtu = mtu_of(interface);
+  const std::optional<unsigned> flags = flags_of(interface);
+  if (!mtu || !flags) return std::nullopt;
+  hwtstamp_config config{};
+  const bool tells = ask_with(SIOCGHWTSTAMP, interface, &config);
+  return InterfaceSettings{*mtu, *flags & kModes,
+                           tells ? std::optional(config.rx_filter) : std::nullopt};
+}
+
+bool restore_settings(const std::string& interface, const InterfaceSettings& wanted) {
+  const std::optional<InterfaceSettings> now = settings_of(interface);
+  if (!now) return false;
+  ifreq order{};
+  order.ifr_mtu = wanted.mtu;
+  if (now->mtu != wanted.mtu && !ask(SIOCSIFMTU, interface, order)) return false;
+  order.ifr_flags = static_cast<short>((flags_of(interface).value_or(0) & ~kModes) | wanted.modes);
+  if (now->modes != wanted.modes && !ask(SIOCSIFFLAGS, interface, order)) return false;
+  if (!wanted.stamp_filter || now->stamp_filter == wanted.stamp_filter) return true;
+  hwtstamp_config config{};
+  if (!ask_with(SIOCGHWTSTAMP, interface, &config)) return false;
+  config.rx_filter = *wanted.stamp_filter;
   return ask_with(SIOCSHWTSTAMP, interface, &config);
 }
 

@@ -40,4 +40,15 @@ struct TimestampAbilities {
 // reason.
 [[nodiscard]] bool stamp_all_packets(const std::string& interface);
 
+// The settings that a node, or a DPDK driver that shares the interface, may change.
+struct InterfaceSettings {
+  int mtu = 0;
+  unsigned modes = 0;               // IFF_UP, IFF_PROMISC and IFF_ALLMULTI
+  std::optional<int> stamp_filter;  // HWTSTAMP_FILTER_*
+  bool operator==(const InterfaceSettings&) const = default;
+};
+[[nodiscard]] std::optional<InterfaceSettings> settings_of(const std::string& interface);
+// Writes only those that differ. On false, errno has the reason.
+[[nodiscard]] bool restore_settings(const std::string& interface, const InterfaceSettings& wanted);
+
 }  // namespace driftlock

@@ -33,6 +33,7 @@
   ROW(kToOperate, reload_keys)   \
   ROW(kToSetUp, doctor)          \
   ROW(kToSetUp, setup)           \
+  ROW(kToSetUp, accept_nic)      \
   ROW(kToSetUp, keygen)          \
   ROW(kToSetUp, agent)           \
   ROW(kToSetUp, probe)           \

@@ -35,7 +35,7 @@ constexpr CommandUse kCommandUses[] = {
     {"log-level reload-keys backup", "", Reach::kOrder, false},
     {"status clients key namespace predict cluster clock doctor", "", Reach::kQuestion, false},
     {"extend report", "", Reach::kHost, true},  // they belong to the enclosing `run`
-    {"keygen probe agent dev setup", "", Reach::kHost, false},
+    {"keygen probe agent dev setup accept-nic", "", Reach::kHost, false},
 };
 
 bool is_listed(std::string_view list, const std::string& word) {

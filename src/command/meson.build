@@ -26,6 +26,8 @@ command_wiring_lib = static_library('driftlock_command_wiring',
   cpp_args: '-DDRIFTLOCK_DPDK_DRIVERS=' + dpdk_drivers,
   override_options: wiring)
 
+subdir('nic')
+
 # Not `wiring`: unoptimized, the parser of options slows every command down.
 command_lib = static_library('driftlock_command',
   'admin/history.cpp',  # it formats up to 10,000 rows
@@ -39,7 +41,7 @@ command_lib = static_library('driftlock_command',
   'signals.cpp',
   command_agent_sources,
   command_run_sources,
-  link_with: [command_wiring_lib, command_common_lib],
+  link_with: [command_nic_lib, command_wiring_lib, command_common_lib],
   dependencies: [agent_dep, bpf_dep, job_dep, hw_client_dep, cli11_dep, json_dep, tomlplusplus_dep],
   cpp_args: version_arg)
 install_man('driftlock-clock.1')

@@ -5,7 +5,7 @@ witness = executable('witness', 'witness.cpp', include_directories: root_include
   dependencies: [driftlock_clock_dep, hw_dep], link_args: '-static-libstdc++')
 igb_latch = executable('igb_latch', 'igb_latch.cpp', link_args: '-static-libstdc++')
 lab_environment = {'PYTHONPATH': meson.project_source_root() / 'tests/integration/support'}
-foreach name : ['ptp', 'dpdk', 'cluster']
+foreach name : ['ptp', 'dpdk', 'accept_nic', 'cluster']
   test('hil_' + name, python,
     args: [files(name + '_test.py'), meson.current_build_dir() / 'lab', driftlockd, driftlock_exe,
            witness, igb_latch, lock_storm, cluster_storm, driftlock_clock_exe],

@@ -272,10 +272,15 @@ quiet_lcore = executable('quiet_lcore', 'programs/quiet_lcore.cpp', include_dire
 test('quiet_lcore', quiet_lcore, suite: 'integration', kwargs: alone, timeout: 120)
 
 # Networks as people have them.
-foreach name, folder : {'addresses': 'ports', 'ip_host': 'ports', 'shared_interface': 'ports', 'probe_neighbours': 'prediction'}
+foreach name, folder : {'accept_nic': 'ports', 'addresses': 'ports', 'ip_host': 'ports', 'shared_interface': 'ports',
+                        'probe_neighbours': 'prediction'}
   test(name, python, args: [files(folder / name + '_test.py'), driftlockd, driftlock_exe],
     kwargs: long_test, timeout: 300)
 endforeach
+shared_mtu_nic = shared_module('shared_mtu_nic', 'programs/shared_mtu_nic.c', c_args: '-D_GNU_SOURCE',
+  dependencies: dpdk_dep.partial_dependency(compile_args: true))
+test('connectx', python, args: [files('ports/connectx_test.py'), driftlockd, driftlock_exe],
+  env: {'SHARED_MTU_LIBRARY': shared_mtu_nic.full_path()}, depends: shared_mtu_nic, suite: 'integration', timeout: 300)
 test('cluster_ipv6', python,
   args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm, '--cases', 'killed'],
   env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'variants', kwargs: alone, timeout: 300)

@@ -58,6 +58,9 @@ unit_modules = {
       ['hold_history', 'log_budget', 'node_audit', 'node_life', 'node_lock_look', 'node_options',
        'shared_settings', 'state_file'],
       [node_dep]],
+    'command': [
+      ['nic_verdict'],
+      [base_dep, json_dep, declare_dependency(link_with: command_nic_lib)]],
     'tools': [
       ['check_history', 'eval_tables'],
       [check_dep, text_dep, methods_dep, declare_dependency(sources: files('../../tools/eval/csv.cpp'))]],

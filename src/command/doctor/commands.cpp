@@ -71,25 +71,6 @@ Findings examine_node(const Site& site, const DoctorSettings& settings) {
   return findings;
 }
 
-json describe(const Finding& finding) {
-  return {{"check", finding.check}, {"level", to_string(finding.level)},
-          {"what", finding.what},   {"why", finding.why},
-          {"mend", finding.mend},   {"setup", finding.setup}};
-}
-
-void print(const Finding& finding) {
-  std::printf("%-8s %-14s %s\n", to_string(finding.level), finding.check.c_str(),
-              finding.what.c_str());
-  if (!finding.why.empty()) std::printf("%23s %s\n", "", finding.why.c_str());
-  for (const std::string& command : finding.mend) std::printf("%23s # %s\n", "", command.c_str());
-}
-
-int exit_code(const Findings& findings) {
-  Level worst = Level::kGood;
-  for (const Finding& finding : findings) worst = std::max(worst, finding.level);
-  return worst == Level::kError ? 2 : worst == Level::kWarning ? 1 : 0;
-}
-
 // Runs a command as it was shown; its exit code.
 int run(const std::string& command) {
   std::fflush(stdout);
@@ -107,6 +88,26 @@ Findings to_do(const Findings& findings) {
 
 }  // namespace
 
+json describe(const Finding& finding) {
+  return {{"check", finding.check}, {"level", to_string(finding.level)},
+          {"what", finding.what},   {"why", finding.why},
+          {"mend", finding.mend},   {"setup", finding.setup}};
+}
+
+std::string lines_of(const Finding& finding) {
+  std::string lines =
+      formatted("{:8} {:14} {}\n", to_string(finding.level), finding.check, finding.what);
+  if (!finding.why.empty()) lines += formatted("{:23} {}\n", "", finding.why);
+  for (const std::string& command : finding.mend) lines += formatted("{:23} # {}\n", "", command);
+  return lines;
+}
+
+int exit_code(const Findings& findings) {
+  Level worst = Level::kGood;
+  for (const Finding& finding : findings) worst = std::max(worst, finding.level);
+  return worst == Level::kError ? 2 : worst == Level::kWarning ? 1 : 0;
+}
+
 int doctor_command(const DoctorSettings& settings, bool as_json) {
   const Site site = look(settings);
   const Findings findings = settings.selftest           ? selftest(site)
@@ -119,7 +120,7 @@ int doctor_command(const DoctorSettings& settings, bool as_json) {
     std::printf("%s\n", json{{"findings", list}, {"exit", code}}.dump().c_str());
     return code;
   }
-  for (const Finding& finding : findings) print(finding);
+  for (const Finding& finding : findings) std::fputs(lines_of(finding).c_str(), stdout);
   if (findings.empty() && !settings.only.empty()) {
     std::printf("no check is named %s, or it does not apply here; `driftlock doctor` shows all\n",
                 printable(settings.only).c_str());

@@ -1,6 +1,7 @@
 // `driftlock doctor` and `driftlock setup`.
 #pragma once
 
+#include <nlohmann/json_fwd.hpp>
 #include <string>
 
 #include "src/command/doctor/finding.hpp"
@@ -24,7 +25,12 @@ struct DoctorSettings {
 [[nodiscard]] Finding try_service(const cli::Settings& settings);
 [[nodiscard]] Findings examine_client(const Site& site, const cli::Settings& settings);
 
+[[nodiscard]] nlohmann::json describe(const Finding& finding);
+[[nodiscard]] std::string lines_of(const Finding& finding);
 // 0: nothing wrong; 1: warnings; 2: errors.
+[[nodiscard]] int exit_code(const Findings& findings);
+
+// Returns exit_code().
 int doctor_command(const DoctorSettings& settings, bool json);
 // Shows what it would do; does it with `apply`. 0: nothing is left to do, or all was done; 1: it
 // would do something; 2: a command failed.

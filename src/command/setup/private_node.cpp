@@ -11,10 +11,12 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <utility>
 
 #include "hw/client/key_file.hpp"
 #include "hw/client/udp_transport.hpp"
 #include "hw/os/errno_error.hpp"
+#include "hw/os/small_file.hpp"
 #include "src/command/settings.hpp"
 #include "src/command/setup/keygen.hpp"
 
@@ -24,6 +26,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t kLongestFolder = 90;  // the path of a socket in it must fit sockaddr_un
+constexpr std::size_t kLogMibMax = 16;
 // Beside the ports of an installed node, so that neither is taken for the other.
 constexpr std::uint16_t kDevUdpPort = 4779;
 constexpr std::uint16_t kDevPagePort = 9477;
@@ -91,14 +94,16 @@ PrivateNode::~PrivateNode() {
   fs::remove_all(folder_, ignored);
 }
 
-PrivateNode::Child PrivateNode::spawn(std::vector<std::string> words) {
+PrivateNode::Child PrivateNode::spawn(std::vector<std::string> words) const {
   std::array<int, 2> ends{};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return {};
   Child child{fork(), Descriptor(ends[0]), ""};
   if (child.id == 0) {
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    prctl(PR_SET_PDEATHSIG, drives_device_ ? SIGTERM : SIGKILL);
     setsid();  // Ctrl-C is for the command, which may still need its locks
     dup2(ends[1], STDOUT_FILENO);
+    if (drives_device_)
+      dup2(open((folder_ / "log").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600), STDERR_FILENO);
     execute(std::move(words));
   }
   close(ends[1]);
@@ -118,6 +123,22 @@ Status PrivateNode::start(const std::vector<std::string>& options) {
   if (told("address").empty())
     return Error{"the private node does not start; the line above has the cause"};
   return write_file("client.toml", "admin = " + in_quotes(folder_ / "admin.sock") + "\n");
+}
+
+Status PrivateNode::start_on_device(const std::vector<std::string>& options) {
+  drives_device_ = true;
+  return start(options);
+}
+
+bool PrivateNode::stop() {
+  const pid_t id = std::exchange(node_.id, -1);
+  int status = 0;
+  return id > 0 && kill(id, SIGTERM) == 0 && waitpid(id, &status, 0) == id && status == 0;
+}
+
+std::string PrivateNode::log() const {
+  const Result<std::string> text = read_small_file(folder_ / "log", kLogMibMax);
+  return text.ok() ? text.value() : text.error().message;
 }
 
 Status PrivateNode::start_agent() {

@@ -1,5 +1,6 @@
 // PrivateNode: a node on loopback with a key and a folder of its own, and perhaps an agent, for
-// `driftlock dev`. Its processes end with this object, or with this process.
+// `driftlock dev` and `driftlock accept-nic`. Its processes end with this object, or with this
+// process.
 #pragma once
 
 #include <sys/types.h>
@@ -30,12 +31,19 @@ class PrivateNode {
 
   // `options`: SECTION.KEY=VALUE.
   [[nodiscard]] Status start(const std::vector<std::string>& options);
+  // For a node that drives a NIC. It keeps its log for log(), and gets time to clean up even if
+  // this process is killed. End it with stop().
+  [[nodiscard]] Status start_on_device(const std::vector<std::string>& options);
   [[nodiscard]] Status start_agent();
+  // False if the node has failed, now or before.
+  [[nodiscard]] bool stop();
+  [[nodiscard]] std::string log() const;
   // False once the node has ended by itself.
   [[nodiscard]] bool runs();
 
   // They lead clients here, and hide the host's own service from them.
   [[nodiscard]] Variables variables() const;
+  [[nodiscard]] const std::filesystem::path& folder() const { return folder_; }
   // A field of the node's "ready" line, such as "address".
   [[nodiscard]] std::string told(const std::string& field) const;
   [[nodiscard]] Status write_file(const std::string& name, const std::string& text) const;
@@ -47,13 +55,14 @@ class PrivateNode {
     std::string first_line;  // empty: it has ended before
   };
 
-  [[nodiscard]] static Child spawn(std::vector<std::string> words);
+  [[nodiscard]] Child spawn(std::vector<std::string> words) const;
   [[nodiscard]] Status make_folder();
   [[nodiscard]] std::vector<std::string> command_line(
       const std::vector<std::string>& options) const;
 
   const bool is_temporary_;
   std::filesystem::path folder_;
+  bool drives_device_ = false;
   Child node_;
   Child agent_;
 };

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "tools/bench/peers/pairs.hpp"
+#include "src/command/nic/pairs.hpp"
 
 namespace driftlock::bench {
 

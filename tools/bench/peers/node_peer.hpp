@@ -5,7 +5,7 @@
 
 #include "hw/dpdk/dpdk_port.hpp"
 #include "hw/dpdk/dpdk_runtime.hpp"
-#include "tools/bench/peers/pairs.hpp"
+#include "src/command/nic/pairs.hpp"
 
 namespace driftlock::bench {
 

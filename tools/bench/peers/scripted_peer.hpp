@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "tools/bench/peers/pairs.hpp"
+#include "src/command/nic/pairs.hpp"
 
 namespace driftlock::bench {
 
