@@ -144,7 +144,7 @@ Result<ClockSample> KeptClockSource::sample_copied_phc() {
 // Behind a daemon that polls every 1,024 s that would be half a second.
 ClockSample KeptClockSource::with_told_error(ClockSample sample) {
   const Nanoseconds drifted_ns =
-      told_error_.grown_ns(host_.monotonic_ns(), options_.worst_case_drift_ppb);
+      told_error_.grown_ns(host_.monotonic_ns(), options_.worst_case_drift_ppb) + slew_.size_ns();
   sample.max_error_ns = told_error_.written_ns() + drifted_ns + system_.state().slewing_doubt_ns;
   evidence_ = {};
   evidence_.stated = "maximum error, by the kernel";
@@ -161,6 +161,7 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   evidence_ = system_.evidence();
   evidence_.basis = ErrorBasis::kAssumed;
   told_error_.update(state.max_error_ns, host_.monotonic_ns(), state.steering_ppb);
+  slew_.update(state, host_.monotonic_ns(), told_error_.is_just_written());
   correction_.update(state, host_.boot_time().middle());
   // If the kernel no longer reports synchronization, the keeper has given up.
   was_synchronized_ = was_synchronized_ || state.synchronized;
@@ -180,7 +181,7 @@ Result<ClockSample> KeptClockSource::judge_kernel() {
   // A written error may widen the bound, but not narrow it: ntpd-rs writes only its root delay.
   if (told_error_.told() && told_error_.written_ns() > options_.unstated_error_ns)
     return with_told_error(sample.value());
-  sample->max_error_ns = error.value() + correction_.size_ns();
+  sample->max_error_ns = error.value() + correction_.size_ns() + slew_.size_ns();
   sample->estimated_error_ns = sample->max_error_ns / 3;
   evidence_ = {to_string(keeper_), "",
                "error of a clock whose keeper states none (clock.unstated_error_ns)",

@@ -10,6 +10,7 @@
 
 #include "hw/clock/keeper_correction.hpp"
 #include "hw/clock/keeper_search.hpp"
+#include "hw/clock/silent_slew.hpp"
 #include "hw/clock/steady_rate.hpp"
 #include "hw/clock/system_clock_source.hpp"
 #include "hw/clock/told_error.hpp"
@@ -71,6 +72,7 @@ class KeptClockSource final : public ClockSource {
   std::int64_t slewed_after_sync_ns_ = 0;  // ptp4l's time of that Sync
   ToldError told_error_;
   KeeperCorrection correction_;
+  SilentSlew slew_;
   bool was_synchronized_ = false;  // according to the kernel
   ClockEvidence evidence_;
   std::string trouble_;  // of the latest search

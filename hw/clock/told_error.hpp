@@ -32,6 +32,7 @@ class ToldError {
     read_ns_ = max_error_ns;
   }
   [[nodiscard]] bool has_seen_write() const { return has_seen_write_; }
+  [[nodiscard]] bool is_just_written() const { return has_seen_write_ && since_ns_ == read_at_ns_; }
   [[nodiscard]] bool told() const { return told_; }
   // The error that was written last, as first read.
   [[nodiscard]] Nanoseconds written_ns() const { return from_ns_; }

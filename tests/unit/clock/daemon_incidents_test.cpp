@@ -36,9 +36,13 @@ struct ModelNode {
   }
 };
 
+// The two halves of Arrangement.
+enum class Keepers { kKnown, kSuspect };
+
 class Incidents {
  public:
-  explicit Incidents(std::uint64_t seed) : random_(seed) {}
+  explicit Incidents(std::uint64_t seed, Keepers keepers = Keepers::kKnown)
+      : keepers_(keepers), random_(seed) {}
 
   void run() {
     pass(30 * kSecond);
@@ -50,9 +54,17 @@ class Incidents {
     mend();
     for (int i = 0; i < 3000 && !is_well(); ++i) pass(kSecond);
     EXPECT_TRUE(is_well()) << node_.trouble << node_.sources->evidence().contradiction << story_;
+    must_serve_ = true;
+    if (keepers_ == Keepers::kSuspect) pass(30 * kSecond);
   }
 
  private:
+  Arrangement some_arrangement() {
+    constexpr auto kKnown = static_cast<std::size_t>(Arrangement::kKernelByNtpdRs);
+    return static_cast<Arrangement>(
+        keepers_ == Keepers::kKnown ? random_.below(kKnown)
+                                    : kKnown + random_.below(kArrangementNames.size() - kKnown));
+  }
   [[nodiscard]] bool is_well() const {
     return node_.model.state() == ClockState::kSync && node_.sources->states()[0].trouble.empty() &&
            node_.sources->evidence().contradiction.empty();
@@ -92,6 +104,7 @@ class Incidents {
         return disturb(machine_.ptp4l_model, "ptp4l");
       case 1:
         disturb(machine_.phc2sys_model, "phc2sys");
+        disturb(machine_.silent_model, "the silent keeper");
         return disturb(machine_.chronyd_model, "chronyd");
       case 2:
         return toggle(machine_.master.is_heard, "the grandmaster is");
@@ -112,8 +125,29 @@ class Incidents {
       case 8:
         return pause_node();
       default:
-        return go_wrong();
+        return keepers_ == Keepers::kKnown ? go_wrong() : drift();
     }
+  }
+
+  // An assumed error, or a copy, becomes false only slowly.
+  void drift() {
+    if (!machine_.ptp4l_model || machine_.ptp4l_measures()) return provoke_slew();
+    // A crystal changes slowly, so only a PHC that runs free gathers such a difference.
+    if (machine_.master.is_heard) toggle(machine_.master.is_heard, "the grandmaster is");
+    pass(10 * kSecond);
+    machine_.phc.drift_ppb = phc_drift_ppb_ + 20e3 * random_.both_ways();
+    tell("the PHC's oscillator has another rate");
+    pass(random_.spread(10 * kSecond, 60 * kSecond));
+  }
+
+  void provoke_slew() {
+    const double by_ns = 10e6 * random_.both_ways();
+    machine_.kernel.step(by_ns);
+    tell("somebody sets the kernel's clock by", by_ns);
+    if (!random_.chance(0.05)) return;
+    pass(random_.spread(4 * kSecond, 64 * kSecond));
+    disturb(machine_.silent_model, "the silent keeper");
+    pass(random_.spread(500 * kSecond, 2000 * kSecond));
   }
 
   void set(ModelClock& clock, const std::string& words) {
@@ -157,6 +191,7 @@ class Incidents {
     revive(machine_.ptp4l_model);
     revive(machine_.phc2sys_model);
     revive(machine_.chronyd_model);
+    revive(machine_.silent_model);
   }
 
   void pass(Nanoseconds span_ns) {
@@ -168,6 +203,8 @@ class Incidents {
       if (now.state == ClockState::kLost && serves_alone && has_begun_)
         ADD_FAILURE() << "at " << elapsed_s() << " s only the second source makes it LOST"
                       << story_;
+      if (now.state == ClockState::kLost && must_serve_)
+        ADD_FAILURE() << "at " << elapsed_s() << " s it is LOST again: " << node_.trouble << story_;
       if (now.state == ClockState::kLost || now.tai.contains(machine_.true_tai())) continue;
       ADD_FAILURE() << "at " << elapsed_s() << " s the bound is "
                     << now.tai.earliest - machine_.true_tai() << " to "
@@ -192,8 +229,10 @@ class Incidents {
     std::cout << "\n";
   }
 
+  const Keepers keepers_;
   Random random_;
-  ModelMachine machine_{static_cast<Arrangement>(random_.below(kArrangementNames.size())), random_};
+  ModelMachine machine_{some_arrangement(), random_};
+  const double phc_drift_ppb_ = machine_.phc.drift_ppb;
   const bool has_two_origins_ =
       machine_.is_one_of({Arrangement::kPhcBesideChronyd, Arrangement::kMeasuredBesideChronyd});
   TimeOrigin& wrong_ = random_.chance(0.5) ? machine_.master : machine_.server;
@@ -204,6 +243,7 @@ class Incidents {
           ? std::make_unique<ModelNode>(ModelNode{machine_.open_sources(false)})
           : nullptr;
   bool has_begun_ = false;
+  bool must_serve_ = false;
   const Nanoseconds began_ns_ = machine_.true_tai();
   const bool is_traced_ = std::getenv("INCIDENT_TRACE") != nullptr;
   std::string story_ =
@@ -215,13 +255,21 @@ std::uint64_t number_in(const char* variable, std::uint64_t otherwise) {
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
-TEST(DaemonIncidents, TheBoundContainsTheTrueTime) {
+void run_seeds(Keepers keepers) {
   const std::uint64_t first = number_in("INCIDENT_FIRST", 1);
   const std::uint64_t end = first + number_in("INCIDENT_SEEDS", 300);
-  for (std::uint64_t seed = first; seed < end && !HasFailure(); ++seed) {
+  for (std::uint64_t seed = first; seed < end && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("INCIDENT_FIRST=" + std::to_string(seed));
-    Incidents(seed).run();
+    Incidents(seed, keepers).run();
   }
+}
+
+TEST(DaemonIncidents, TheBoundContainsTheTrueTime) {
+  run_seeds(Keepers::kKnown);
+}
+
+TEST(DaemonIncidents, SilentKeepersAndCopiesGiveNoFalseBound) {
+  run_seeds(Keepers::kSuspect);
 }
 
 // As ntpd-rs does: it tells the kernel its root delay, and nothing of the offset that it slews
@@ -240,6 +288,40 @@ TEST(DaemonIncidents, AnUnknownDaemonGivesNoNarrowBound) {
     ASSERT_TRUE(now.state == ClockState::kLost || now.tai.contains(machine.true_tai())) << turn;
   }
   EXPECT_EQ(node.model.state(), ClockState::kSync) << node.trouble;
+}
+
+TEST(DaemonIncidents, NtpdRsDiesWhileItSlews) {
+  Random random(1);
+  ModelMachine machine(Arrangement::kKernelByNtpdRs, random);
+  machine.silent_model.emplace(SilentKeeperModel::Settings{}, machine.kernel, machine.server,
+                               random);
+  ModelNode node{machine.open_sources(true)};
+  for (int second = 0; second < 1500; ++second) {
+    if (second == 100)
+      machine.kernel.step(9e6 + machine.server.delay_ns / 5 - machine.kernel.off_ns);
+    if (second == 120) machine.silent_model->state = DaemonState::kDead;
+    machine.run(kSecond);
+    const ClockReading now = node.turn(machine);
+    ASSERT_TRUE(now.state == ClockState::kLost || now.tai.contains(machine.true_tai())) << second;
+    ASSERT_TRUE(now.state != ClockState::kLost || second < 30 || second > 500) << second;
+  }
+  EXPECT_LT(machine.kernel.off_ns, -250e6);
+}
+
+TEST(DaemonIncidents, NtpdRsServesAtItsLongestPoll) {
+  Random random(2);
+  ModelMachine machine(Arrangement::kKernelByNtpdRs, random);
+  machine.kernel.drift_ppb = 80e3;
+  machine.silent_model.emplace(SilentKeeperModel::Settings{.poll_s = 1024.0}, machine.kernel,
+                               machine.server, random);
+  ModelNode node{machine.open_sources(true)};
+  for (int second = 0; second < 5000; ++second) {
+    machine.run(kSecond);
+    const ClockReading now = node.turn(machine);
+    ASSERT_TRUE(second < 100 ||
+                (now.state != ClockState::kLost && now.tai.contains(machine.true_tai())))
+        << second << node.trouble;
+  }
 }
 
 TEST(DaemonIncidents, RoughSamplesEndNoDispute) {

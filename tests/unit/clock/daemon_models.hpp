@@ -233,6 +233,7 @@ class ChronydModel {
     bool always_steps = false;  // `makestep 1 -1`; otherwise only its first three updates step
     bool has_rtcsync = true;
     bool follows_device = false;  // with `always_steps`, under `stratum 2`
+    bool names_server = false;    // as its reference, although the device is combined with it
   };
 
   ChronydModel(const Settings& settings, ModelClock& kernel, const TimeOrigin& server,
@@ -271,7 +272,8 @@ class ChronydModel {
     return {.selected = true,
             .poll_log2_s = settings_.poll_log2_s,
             .since_sample_s = static_cast<std::uint32_t>(now_s_ - measured_at_s_),
-            .measured_error_s = measured_error_s_};
+            .measured_error_s = measured_error_s_,
+            .is_device = settings_.follows_device};
   }
   [[nodiscard]] double poll_s() const { return std::ldexp(1.0, settings_.poll_log2_s); }
 
@@ -285,17 +287,18 @@ class ChronydModel {
     const bool is_surprise = std::abs(behind_s) > server_.delay_ns * 1e-9;
     const double taken_s =
         std::exchange(was_surprised_, is_surprise) || updates_ == 0 ? behind_s : behind_s / 2;
-    tracking_ = {.reference_id = 1,
-                 .reference_clock = settings_.follows_device,
-                 .stratum = static_cast<std::uint16_t>(
-                     settings_.follows_device && !settings_.always_steps ? 1 : 3),
-                 .leap_status = 0,
-                 .correction_s = tracking_.correction_s + taken_s,
-                 .skew_ppm = 0.1,
-                 .root_delay_s = 2e-9 * server_.delay_ns,
-                 .root_dispersion_s = 1e-6,
-                 .last_offset_s = -taken_s,
-                 .reference = "server"};
+    const bool names_device = settings_.follows_device && !settings_.names_server;
+    tracking_ = {
+        .reference_id = 1,
+        .reference_clock = names_device,
+        .stratum = static_cast<std::uint16_t>(names_device && !settings_.always_steps ? 1 : 3),
+        .leap_status = 0,
+        .correction_s = tracking_.correction_s + taken_s,
+        .skew_ppm = 0.1,
+        .root_delay_s = 2e-9 * server_.delay_ns,
+        .root_dispersion_s = 1e-6,
+        .last_offset_s = -taken_s,
+        .reference = "server"};
     frequency_ppb_ = -kernel_.drift_ppb + 100.0 * random_.both_ways();
     measured_at_s_ = now_s_;
     measured_error_s_ = std::abs(behind_s - taken_s) + 1e-9 * server_.delay_ns;

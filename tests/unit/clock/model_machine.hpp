@@ -8,6 +8,7 @@
 #include "hw/clock/ptp/kept_phc_source.hpp"
 #include "src/clock/source_list.hpp"
 #include "tests/unit/clock/daemon_models.hpp"
+#include "tests/unit/clock/silent_keeper_model.hpp"
 
 namespace driftlock::test {
 
@@ -19,18 +20,33 @@ enum class Arrangement {
   kKernelByChronyd,
   kKernelByPhc2sys,
   kKernelByPtp4l,
+  // From here on, the kernel's clock has a keeper that tells the node too little.
+  kKernelByNtpdRs,
+  kKernelByUnknown,
+  kPhcBesideNtpdRs,
+  kMeasuredBesideNtpdRs,
+  kPhcCopiedByUnknown,
+  kPhcAmongChronydsSources,
 };
-inline constexpr std::array kArrangementNames{
-    "a PHC beside chronyd",          "ptp4l measures, beside chronyd",
-    "a PHC, which phc2sys copies",   "a PHC, which chronyd follows",
-    "the kernel's clock by chronyd", "the kernel's clock by phc2sys",
-    "the kernel's clock by ptp4l"};
+inline constexpr std::array kArrangementNames{"a PHC beside chronyd",
+                                              "ptp4l measures, beside chronyd",
+                                              "a PHC, which phc2sys copies",
+                                              "a PHC, which chronyd follows",
+                                              "the kernel's clock by chronyd",
+                                              "the kernel's clock by phc2sys",
+                                              "the kernel's clock by ptp4l",
+                                              "the kernel's clock by ntpd-rs",
+                                              "the kernel's clock by an unknown daemon",
+                                              "a PHC beside ntpd-rs",
+                                              "ptp4l measures, beside ntpd-rs",
+                                              "a PHC, which an unknown daemon copies",
+                                              "a PHC, which chronyd combines with a server"};
 
 class ModelMachine final : public TimeHost {
  public:
   ModelMachine(Arrangement its_arrangement, Random& random) : arrangement(its_arrangement) {
     using enum Arrangement;
-    const bool has_software_stamps = is_one_of({kMeasuredBesideChronyd, kKernelByPtp4l});
+    const bool has_software_stamps = ptp4l_measures() || arrangement == kKernelByPtp4l;
     master.delay_ns = static_cast<double>(has_software_stamps ? random.spread(20'000, 200'000)
                                                               : random.spread(500, 20'000));
     server.delay_ns = static_cast<double>(random.spread(100 * kMicrosecond, 10 * kMillisecond));
@@ -38,26 +54,34 @@ class ModelMachine final : public TimeHost {
       clock->off_ns = 1e8 * random.both_ways();
       clock->drift_ppb = 50e3 * random.both_ways();
     }
-    if (arrangement != kKernelByChronyd) {
+    if (!is_one_of({kKernelByChronyd, kKernelByNtpdRs, kKernelByUnknown})) {
       ptp4l_model.emplace(
           Ptp4lModel::Settings{static_cast<std::int8_t>(random.between(-1, 1)), random.chance(0.3),
-                               arrangement == kMeasuredBesideChronyd, has_software_stamps,
-                               random.chance(0.5)},
+                               ptp4l_measures(), has_software_stamps, random.chance(0.5)},
           has_software_stamps ? kernel : phc, master, random);
     }
     if (is_one_of({kPhcWithPhc2sys, kKernelByPhc2sys})) {
       phc2sys_model.emplace(kernel, phc);
+    } else if (is_one_of({kKernelByNtpdRs, kPhcBesideNtpdRs, kMeasuredBesideNtpdRs})) {
+      silent_model.emplace(SilentKeeperModel::ntpd_rs(random), kernel, server, random);
+    } else if (is_one_of({kKernelByUnknown, kPhcCopiedByUnknown})) {
+      silent_model.emplace(SilentKeeperModel::unknown(random), kernel,
+                           arrangement == kKernelByUnknown ? server : phc_as_origin_, random);
     } else if (arrangement != kKernelByPtp4l) {
-      const bool follows_phc = arrangement == kPhcAsChronydsReference;
+      const bool follows_phc = is_one_of({kPhcAsChronydsReference, kPhcAmongChronydsSources});
       chronyd_model.emplace(
           ChronydModel::Settings{static_cast<int>(follows_phc ? 1 : random.between(2, 4)),
-                                 random.chance(0.5), random.chance(0.7), follows_phc},
+                                 random.chance(0.5), random.chance(0.7), follows_phc,
+                                 arrangement == kPhcAmongChronydsSources},
           kernel, follows_phc ? phc_as_origin_ : server, random);
     }
   }
 
   [[nodiscard]] bool is_one_of(std::initializer_list<Arrangement> these) const {
     return std::ranges::count(these, arrangement) != 0;
+  }
+  [[nodiscard]] bool ptp4l_measures() const {
+    return is_one_of({Arrangement::kMeasuredBesideChronyd, Arrangement::kMeasuredBesideNtpdRs});
   }
   [[nodiscard]] Nanoseconds true_tai() const { return 1'800'000'000 * kSecond + now_ns_; }
 
@@ -71,17 +95,20 @@ class ModelMachine final : public TimeHost {
     if (ptp4l_model) ptp4l_model->run(seconds, true_tai());
     if (phc2sys_model) phc2sys_model->run(seconds);
     if (chronyd_model) chronyd_model->run(seconds);
+    if (silent_model) silent_model->run(seconds);
   }
 
   // As src/node/threads/clock_sources.cpp opens them. `with_second`: also the kernel's clock.
   [[nodiscard]] std::unique_ptr<SourceList> open_sources(bool with_second) {
     using enum Arrangement;
-    const bool has_phc = is_one_of({kPhcBesideChronyd, kPhcWithPhc2sys, kPhcAsChronydsReference});
+    const bool has_phc =
+        is_one_of({kPhcBesideChronyd, kPhcWithPhc2sys, kPhcAsChronydsReference, kPhcBesideNtpdRs,
+                   kPhcCopiedByUnknown, kPhcAmongChronydsSources});
     auto list = std::make_unique<SourceList>(SourceListOptions{.first_is_phc = has_phc});
     KeptClockOptions kept;
     kept.proc = kNowhere;  // the packaged service sees no other process
     kept.needs_ptp4l = is_one_of({kKernelByPhc2sys, kKernelByPtp4l});
-    kept.ptp4l.free_running = kept.ignores_ptp4l = arrangement == kMeasuredBesideChronyd;
+    kept.ptp4l.free_running = kept.ignores_ptp4l = ptp4l_measures();
     const auto kernel_source = [&] { return std::make_unique<KeptClockSource>(kept, *this); };
     if (has_phc) {
       KeptPhcOptions options;
@@ -130,6 +157,7 @@ class ModelMachine final : public TimeHost {
   std::optional<Ptp4lModel> ptp4l_model;
   std::optional<Phc2sysModel> phc2sys_model;
   std::optional<ChronydModel> chronyd_model;
+  std::optional<SilentKeeperModel> silent_model;
 
  private:
   static constexpr const char* kNowhere = "/nonexistent";
