@@ -281,6 +281,9 @@ shared_mtu_nic = shared_module('shared_mtu_nic', 'programs/shared_mtu_nic.c', c_
   dependencies: dpdk_dep.partial_dependency(compile_args: true))
 test('connectx', python, args: [files('ports/connectx_test.py'), driftlockd, driftlock_exe],
   env: {'SHARED_MTU_LIBRARY': shared_mtu_nic.full_path()}, depends: shared_mtu_nic, suite: 'integration', timeout: 300)
+kept_kernel = shared_module('kept_kernel', 'clocks/kept_kernel.c')
+test('unknown_keeper', python, args: [files('clocks/unknown_keeper_test.py'), driftlockd, driftlock_exe],
+  env: {'KEPT_KERNEL': kept_kernel.full_path()}, depends: kept_kernel, suite: 'integration', timeout: 120)
 test('cluster_ipv6', python,
   args: [files('failover/cluster_test.py'), driftlockd, driftlock_exe, cluster_storm, '--cases', 'killed'],
   env: {'CLUSTER_FAMILY': 'ipv6'}, suite: 'variants', kwargs: alone, timeout: 300)

@@ -60,11 +60,12 @@ void check_evidence(const Site& site, Findings& findings) {
   }
   const std::int64_t assumed_ns = site.options.clock.unstated_error_ns;
   if (keeper != ClockKeeper::kUnknown && keeper != ClockKeeper::kTimesyncd) {
-    findings.push_back({kTimeSyncCheck,
-                        Level::kWarning,
-                        "the node cannot ask " + name + " for the clock's error: " + found.trouble,
-                        "it uses the kernel's maximum error, or assumes " + in_ms(assumed_ns),
-                        {}});
+    findings.push_back(
+        {kTimeSyncCheck,
+         Level::kWarning,
+         "the node cannot ask " + name + " for the clock's error: " + found.trouble,
+         "it assumes at least " + in_ms(assumed_ns) + ", until that daemon answers it",
+         {}});
     return;
   }
   findings.push_back({kTimeSyncCheck,
@@ -75,6 +76,14 @@ void check_evidence(const Site& site, Findings& findings) {
                       "the locks of a holder that dies are free up to " + in_ms(2 * assumed_ns) +
                           " later than with a clock whose keeper states its errors, as chrony does",
                       {"apt-get install -y chrony", "systemctl enable --now chrony"}});
+}
+
+Finding how_to_narrow() {
+  return {kTimeSyncCheck,
+          Level::kNote,
+          "a time daemon that the node can ask would narrow the bound: chronyd, ntpd or ptp4l",
+          "the locks of a holder that dies would then be free sooner",
+          {"apt-get install -y chrony", "systemctl enable --now chrony"}};
 }
 
 // Whether a node runs and finds no fault with its clock. It knows better than a guess from outside.
@@ -120,6 +129,8 @@ void check_kernel(const Site& site, const std::vector<std::string>& keepers,
                          "systemctl restart chrony"}});
   }
   if (synchronized && running.empty()) check_evidence(site, findings);
+  const bool assumes_error = !running.empty() && running.back().level == Level::kNote;
+  if (assumes_error && site.options.clock.source == "system") findings.push_back(how_to_narrow());
 }
 
 // As the file's mode says; true for what is not known.
