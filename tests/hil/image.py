@@ -116,6 +116,17 @@ def unpack_linuxptp(folder):
     return [f"{root}/usr/sbin/{name}" for name in LINUXPTP]
 
 
+def unpack_ntpd_rs(folder):
+    """Debian 12 lacks it, but can run the next release's."""
+    root = f"{folder}/ntpd-rs"
+    if not os.path.exists(f"{root}/usr/bin/ntp-daemon"):
+        apt(folder, LINUXPTP_RELEASE, "update")
+        apt(folder, LINUXPTP_RELEASE, "download", "ntpd-rs")
+        unpack(folder, "ntpd-rs", root)
+        shutil.rmtree(f"{folder}/apt")
+    return f"{root}/usr/bin/ntp-daemon"
+
+
 def unpack_keepers(folder):
     """The time daemons, of which a machine can install only one."""
     root = f"{folder}/keepers"

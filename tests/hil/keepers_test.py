@@ -1,4 +1,4 @@
-"""The packaged service under systemd, in one guest each for systemd-timesyncd, chronyd, ntpd, phc2sys and a
+"""The packaged service under systemd, in one guest each for systemd-timesyncd, chronyd, ntpd, ntpd-rs, phc2sys and a
 ptp4l boundary clock two steps from the grandmaster. The host's clock is the truth, and is served by NTP and PTP.
 Each guest's clock is pushed, cut off from its source and brought back, while the host holds every published bound
 against the truth. Only the node under phc2sys is told whom to ask.
@@ -38,6 +38,9 @@ KEEPERS = {
     "ntpd": (f"printf 'server {HOST} iburst minpoll 2 maxpoll 2\\ntinker stepout 10\\nrestrict 127.0.0.1\\n"
              "restrict source\\ndriftfile /tmp/drift\\n' >/etc/ntp.conf; echo 0.0 >/tmp/drift",
              ["ntpd -n -G -g -c /etc/ntp.conf"]),
+    "ntpd-rs": (f"""printf '%s\\n' '[[source]]' 'mode = "server"' 'address = "{HOST}"' '[source-defaults]' \\
+                'poll-interval-limits = {{min = 1, max = 1}}' 'initial-poll-interval = 1' '[synchronization]' \\
+                'minimum-agreeing-sources = 1' >/etc/ntp.toml""", ["ntp-daemon -c /etc/ntp.toml"]),
     # Emulated stamps are milliseconds late on a busy host. A faster servo would slew the clock all the time.
     "phc2sys": (PTP_UNIT.format("'phc_index 1' 'clientOnly 1' 'sanity_freq_limit 0' "
                                 "'pi_proportional_const 0.02' 'pi_integral_const 0.0004'"),
@@ -45,6 +48,8 @@ KEEPERS = {
     "ptp4l": ("ip link add down0 type veth; ip link set down0 up; ip link set veth0 up; " + PTP_UNIT.format(
         "'time_stamping software' 'pi_proportional_const 0.3' 'pi_integral_const 0.03' [down0]"), []),
 }
+# They answer no questions, and the service cannot see their processes.
+SILENT = ("timesyncd", "ntpd-rs")
 
 
 def serve_time(stack, wire, folder, chronyd, names):
@@ -75,14 +80,14 @@ def start_keeper(guest, address):
 
 def doctor_agrees(guest):
     said = guest.run("driftlock doctor --only time_sync")
-    wanted = "nobody states" if guest.name == "timesyncd" else "bound rests on"
-    return wanted in said and "gets no error bound" not in said
+    wanted = ("nobody states", "would narrow") if guest.name in SILENT else ("bound rests on",)
+    return all(each in said for each in wanted) and "gets no error bound" not in said
 
 
 def scenario(guest, wire):
     """The node's clock after each step."""
     def kept(now):
-        if guest.name == "timesyncd":  # it answers no questions, and the service cannot see its process
+        if guest.name in SILENT:
             return now["state"] == "SYNC" and "unstated_error_ns" in now["evidence"].get("assumed", "")
         return now["state"] == "SYNC" and now["evidence"].get("keeper") == guest.name and "system by" in now["source"]
     seen = {"kept": wait_for(guest, kept, "keeper")}
@@ -94,8 +99,8 @@ def scenario(guest, wire):
     wait_for_state(guest, "SYNC")
     run(["ip", "link", "set", guest.name, "nomaster"], wire)
     time.sleep(CUT_OFF_S)
-    # timesyncd may poll once in half an hour: its silence shows only in the bound.
-    seen["cut off"] = clock(guest) if guest.name == "timesyncd" else wait_for(
+    # Such a keeper may poll once in half an hour: its silence shows only in the bound.
+    seen["cut off"] = clock(guest) if guest.name in SILENT else wait_for(
         guest, lambda now: now["state"] in ("HOLDOVER", "LOST"), "holdover")
     run(["sh", "-ec", "ip link set $0 master lan; bridge link set dev $0 isolated on", guest.name], wire)
     time.sleep(20)
@@ -126,7 +131,7 @@ def main():
     folder, top, build, witness, igb_latch = map(os.path.abspath, sys.argv[1:])
     names = os.environ.get("KEEPERS", ",".join(KEEPERS)).split(",")
     keepers = image.unpack_keepers(folder)
-    programs = [witness, igb_latch, *keepers, *image.unpack_linuxptp(folder)]
+    programs = [witness, igb_latch, *keepers, image.unpack_ntpd_rs(folder), *image.unpack_linuxptp(folder)]
     kernel, initramfs, drives = debian_guest.prepare(folder, top, build, programs)
     with contextlib.ExitStack() as stack:
         wire = stack.enter_context(Namespace("time"))

@@ -63,7 +63,8 @@ unit_modules = {
       [node_dep]],
     'command': [
       ['nic_verdict'],
-      [base_dep, json_dep, declare_dependency(link_with: command_nic_lib)]],
+      [base_dep, json_dep, declare_dependency(link_with: command_common_lib,
+        sources: files('../../src/command/nic/verdict.cpp'))]],
     'tools': [
       ['check_history', 'eval_tables'],
       [check_dep, text_dep, methods_dep, declare_dependency(sources: files('../../tools/eval/csv.cpp'))]],

@@ -7,6 +7,7 @@
 #include "hw/client/key_file.hpp"
 #include "hw/os/interface.hpp"
 #include "hw/os/socket_address.hpp"
+#include "src/answers/status.hpp"
 #include "src/base/text_lists.hpp"
 #include "src/command/admin/admin_socket.hpp"
 #include "src/command/doctor/commands.hpp"
@@ -61,11 +62,11 @@ std::string last_line(const std::string& log) {
 
 Result<NodeAccount> ask_for_account(const PrivateNode& node, Settings settings) {
   settings.admin = node.folder() / "admin.sock";
-  const AdminAnswer status = ask_admin(settings, {{"command", "status"}});
+  const Result<admin::NodeStatus> status = ask_admin(settings, admin::StatusQuestion());
   if (!status.ok()) return status.error();
-  NodeAccount account{text(member(status.value(), "port"), "stamp_source"), {}};
-  for (const nlohmann::json& lcore : member(status.value(), "lcores"))
-    account.datagrams.push_back(number(lcore, "datagrams"));
+  NodeAccount account{status->port.stamp_source, {}};
+  for (const admin::LcoreFigures& lcore : status->lcores)
+    account.datagrams.push_back(lcore.datagrams);
   return account;
 }
 

@@ -20,7 +20,7 @@ std::string latencies_text(const Latencies& times) {
 }
 
 Finding judge_queues(const NodeAccount& node) {
-  const auto idle = std::ranges::find(node.datagrams, 0);
+  const auto idle = std::ranges::find(node.datagrams, 0U);
   if (idle != node.datagrams.end()) {
     return {"queues", Level::kError,
             formatted("lcore {} has received nothing", idle - node.datagrams.begin()),

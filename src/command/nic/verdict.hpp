@@ -8,8 +8,8 @@ namespace driftlock::cli {
 
 // The node's view after the trial.
 struct NodeAccount {
-  std::string stamp_source;             // as `driftlock status` names it
-  std::vector<std::int64_t> datagrams;  // by lcore
+  std::string stamp_source;              // as `driftlock status` names it
+  std::vector<std::uint64_t> datagrams;  // by lcore
 };
 
 [[nodiscard]] doctor::Findings judge_trial(const TrialFigures& figures, const NodeAccount& node);

@@ -18,7 +18,7 @@ ORDERS = ["key add x", "key set x --write 7", "key revoke x", "namespace set 8 n
           "cluster rotate-key", "cluster move 0 1", "cluster drain", "cluster undrain", "cluster remove 2"]
 FORCE, TAKE_BACK = "force-release a", "take-back a"
 ON_THE_HOST = ["keygen", "cluster init 127.0.0.9 --etcd http://127.0.0.1:2379", "dev true", "agent", "probe -i lo",
-               "setup", "cluster etcd", "cluster compact"]
+               "setup", "accept-nic", "cluster etcd", "cluster compact"]
 IN_A_JOB = ["extend", "report progress"]  # the enclosing `run` has chosen service, key and lock
 
 

@@ -203,10 +203,11 @@ class Incidents {
       machine_.run(kIntervalNs);
       const ClockReading now = node_.turn(machine_);
       if (is_traced_) trace(now);
-      const bool serves_alone = alone_ && alone_->turn(machine_).state != ClockState::kLost;
-      if (now.state == ClockState::kLost && serves_alone && has_begun_)
-        ADD_FAILURE() << "at " << elapsed_s() << " s only the second source makes it LOST"
-                      << story_;
+      const ClockReading alone = alone_ ? alone_->turn(machine_) : now;
+      if (now.state == ClockState::kLost && alone.state != ClockState::kLost && has_begun_)
+        ADD_FAILURE() << "at " << elapsed_s()
+                      << " s only the second source makes it LOST; alone, the half width is "
+                      << alone.tai.half_width() << " ns" << story_;
       if (now.state == ClockState::kLost) lost_at_s_ = elapsed_s();
       if (now.state == ClockState::kLost || now.tai.contains(machine_.true_tai())) continue;
       ADD_FAILURE() << "at " << elapsed_s() << " s the bound is "

@@ -23,14 +23,15 @@ class SilentKeeperModel {
     return {.poll_s = std::ldexp(1.0, static_cast<int>(random.between(2, 6)))};
   }
   // It keeps the clock within clock.unstated_error_ns, as the node assumes. The error that it
-  // writes has nothing to do with that.
+  // writes has nothing to do with that. It does not chase the path's noise by hundreds of ppm,
+  // which the node would take for endless slews.
   static Settings unknown(Random& random) {
     const auto written_ns = static_cast<double>(random.spread(kMicrosecond, 150 * kMillisecond));
     return {
         .poll_s = static_cast<double>(random.spread(1, 64)),
         .step_threshold_ns = static_cast<double>(random.spread(kMillisecond, 50 * kMillisecond)),
         .slew_max_ppb = static_cast<double>(random.spread(20'000, 450'000)),
-        .slew_min_s = static_cast<double>(random.spread(1, 64)),
+        .slew_min_s = static_cast<double>(random.spread(8, 64)),
         .written_error_ns = random.chance(0.3) ? 0.0 : written_ns,
         .writes_estimate = random.chance(0.5)};
   }
