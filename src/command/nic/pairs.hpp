@@ -31,6 +31,7 @@ template <typename Work>
 Pairs in_threads(const Pressure& pressure, const Work& work) {
   const std::clock_t begin = std::clock();
   std::vector<std::future<Pairs>> running;
+  running.reserve(pressure.connections);
   for (std::size_t i = 0; i < pressure.connections; ++i)
     running.push_back(std::async(std::launch::async, work, i));
   Pairs sum;
