@@ -4,6 +4,7 @@
 #include <time.h>
 
 int adjtimex(struct timex* state) {
-  *state = (struct timex){.maxerror = 2000 + 500 * (time(NULL) % 4), .esterror = 100, .tick = 10000};
+  *state =
+      (struct timex){.maxerror = 2000 + 500 * (time(NULL) % 4), .esterror = 100, .tick = 10000};
   return TIME_OK;
 }
