@@ -5,7 +5,7 @@
 
 namespace driftlock::admin {
 
-struct Forecast {
+struct ClientForecast {
   std::string resource{};
   double used = 0.0;
   double limit = 0.0;
@@ -25,7 +25,7 @@ struct Forecast {
   }
 };
 
-struct Finding {
+struct ShownFinding {
   std::string text{};
   std::uint64_t session_id = 0;
   std::string name{};
@@ -38,7 +38,7 @@ struct Finding {
   std::uint32_t holds = 0;
   std::uint32_t waiters = 0;
   std::string done{};
-  std::optional<Forecast> forecast{};
+  std::optional<ClientForecast> forecast{};
 
   void fields(Fields& f) {
     f("text", text);
@@ -67,7 +67,7 @@ struct Slowness {
   }
 };
 
-struct Client {
+struct ListedClient {
   std::uint64_t client_id = 0;
   std::string name{};
   std::uint64_t sessions = 0;
@@ -79,7 +79,7 @@ struct Client {
   Nanoseconds shortest_term_ns = 0;
   Nanoseconds clock_off_ns = 0;
   std::optional<std::int64_t> silent_ms{};
-  std::vector<Finding> findings{};
+  std::vector<ShownFinding> findings{};
   std::map<std::string, std::optional<double>> detectors{};  // no score while a detector learns
   std::map<std::string, Nanoseconds> delays{};
   std::optional<Slowness> slow{};
@@ -104,7 +104,7 @@ struct Client {
 };
 
 struct Clients : Listing {
-  std::vector<Client> clients{};  // suspects first, then the busiest
+  std::vector<ListedClient> clients{};  // suspects first, then the busiest
 
   void fields(Fields& f) {
     Listing::fields(f);

@@ -5,7 +5,7 @@
 
 namespace driftlock::admin {
 
-struct Member {
+struct ListedNode {
   std::uint16_t node = 0;
   std::string name{};
   std::string address{};
@@ -65,10 +65,10 @@ struct Cluster {
   bool settled = false;
   std::uint64_t map_version = 0;
   std::string etcd{};
-  std::vector<Member> nodes{};
+  std::vector<ListedNode> nodes{};
   std::vector<StoppedMember> stopped{};
   std::vector<SlotRange> ranges{};
-  std::vector<Problem> problems{};
+  std::vector<ListedProblem> problems{};
   std::string trouble{};
   std::uint64_t renewals = 0;
   std::uint64_t renewals_failed = 0;
@@ -109,11 +109,11 @@ struct ClusterQuestion : Question {
   using Answer = Cluster;
 };
 
-struct Owner : Member {
+struct Owner : ListedNode {
   std::uint16_t slot = 0;
 
   void fields(Fields& f) {
-    Member::fields(f);
+    ListedNode::fields(f);
     f("slot", slot);
   }
 };
@@ -184,7 +184,7 @@ struct Moving : Ordered {
   }
 };
 
-struct MoveOrder : Question {
+struct MoveSlotsOrder : Question {
   static constexpr const QuestionRow& kRow = *find_question("cluster", "move");
   using Answer = Moving;
 

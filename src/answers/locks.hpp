@@ -38,7 +38,7 @@ struct LockSearch : Search {
 };
 
 // A client that holds or waits.
-struct Claimant {
+struct ListedClaimant {
   std::uint64_t client_id = 0;
   std::string name{};  // of its key
   std::uint64_t session_id = 0;
@@ -70,7 +70,7 @@ inline std::span<const std::string_view> words_of(KeptFor /*type*/) {
   return kWords;
 }
 
-struct Holder : Claimant {
+struct Holder : ListedClaimant {
   std::uint64_t token = 0;
   Nanoseconds lease_end_ns = 0;
   std::int64_t since_ms = 0;
@@ -85,7 +85,7 @@ struct Holder : Claimant {
     return kept_until_ns != 0 && kept_until_ns == lease_end_ns;
   }
   void fields(Fields& f) {
-    Claimant::fields(f);
+    ListedClaimant::fields(f);
     f("token", token, kId);
     f("lease_end_ns", lease_end_ns);
     f("since_ms", since_ms);
@@ -97,16 +97,16 @@ struct Holder : Claimant {
   }
 };
 
-struct Waiter : Claimant {
+struct Waiter : ListedClaimant {
   std::int64_t waited_ms = 0;
 
   void fields(Fields& f) {
-    Claimant::fields(f);
+    ListedClaimant::fields(f);
     f("waited_ms", waited_ms);
   }
 };
 
-struct Lock : NamedLock {
+struct ShownLock : NamedLock {
   std::string mode{};
   std::uint32_t lcore = 0;
   std::uint16_t node = 0;
@@ -155,7 +155,7 @@ using Deadlock = std::vector<Wait>;
 using PagePlaces = std::map<std::string, std::uint64_t>;  // by node id
 
 struct Holders : Listing {
-  std::vector<Lock> locks{};
+  std::vector<ShownLock> locks{};
   std::optional<std::vector<Deadlock>> deadlocks{};
   std::optional<PagePlaces> skips{};  // for the next page
 
@@ -199,7 +199,7 @@ struct TimeSpan {
 };
 
 // A hold, a run of short holds, or a wait that has failed.
-struct PastClaim : Claimant, NamedLock {
+struct PastClaim : ListedClaimant, NamedLock {
   std::string mode{};
   std::string state{};
   TimeSpan began{};
@@ -216,7 +216,7 @@ struct PastClaim : Claimant, NamedLock {
   std::vector<std::uint16_t> nodes{};
 
   void fields(Fields& f) {
-    Claimant::fields(f);
+    ListedClaimant::fields(f);
     NamedLock::fields(f);
     f("mode", mode);
     f("state", state);
@@ -248,7 +248,7 @@ struct Gap : TimeSpan {
   }
 };
 
-struct History : Listing {
+struct PastClaims : Listing {
   std::vector<PastClaim> holds{};
   std::vector<PastClaim> failed_waits{};
   std::vector<Gap> gaps{};
@@ -269,7 +269,7 @@ struct History : Listing {
 
 struct HistoryQuestion : LockSearch {
   static constexpr const QuestionRow& kRow = *find_question("history");
-  using Answer = History;
+  using Answer = PastClaims;
 
   std::optional<Nanoseconds> from_ns{};
   std::optional<Nanoseconds> to_ns{};

@@ -10,7 +10,8 @@ namespace {
 // Takes the events of nlohmann's parsers, and puts each value into its member.
 class Binder final : public Fields {
  public:
-  explicit Binder(Value whole, Refusal* refusal = nullptr) : next_(whole), refusal_(refusal) {}
+  explicit Binder(Value whole, RefusedQuestion* refusal = nullptr)
+      : next_(whole), refusal_(refusal) {}
 
   [[nodiscard]] Status read(std::string_view bytes, Encoding encoding) {
     using Format = nlohmann::json::input_format_t;
@@ -139,7 +140,7 @@ class Binder final : public Fields {
   }
 
   Value next_;
-  Refusal* const refusal_;
+  RefusedQuestion* const refusal_;
   std::vector<Frame> frames_;
   std::vector<Member> members_;  // of all open objects
   std::vector<std::uint8_t> bytes_;
@@ -160,7 +161,7 @@ Result<bool> read_question(std::string_view bytes, Encoding encoding, Value ques
 }
 
 Status read_answer(std::string_view bytes, Encoding encoding, Value answer) {
-  Refusal refusal;
+  RefusedQuestion refusal;
   Binder binder(answer, &refusal);
   if (const Status read = binder.read(bytes, encoding); !read.ok())
     return Error{"the node's answer cannot be read: " + read.error().message, ErrorCode::kNoAnswer};

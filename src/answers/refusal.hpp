@@ -12,7 +12,7 @@ inline constexpr std::array<std::string_view, 13> kErrorWords{
     "refused",  "usage",    "denied",       "no_answer",   "no_answer", "unknown",      "ambiguous",
     "too_many", "not_held", "no_such_node", "still_there", "too_soon",  "last_operator"};
 
-struct Refusal {
+struct RefusedQuestion {
   std::optional<std::string> error;
   std::string reason;  // a later release may have other words
 

@@ -6,15 +6,15 @@
 
 namespace driftlock::admin {
 
-enum class Level : std::uint8_t { kWarning, kError };
-inline std::span<const std::string_view> words_of(Level /*type*/) {
+enum class ProblemLevel : std::uint8_t { kWarning, kError };
+inline std::span<const std::string_view> words_of(ProblemLevel /*type*/) {
   static constexpr std::string_view kWords[] = {"warning", "error"};
   return kWords;
 }
 
-struct Problem {
+struct ListedProblem {
   std::string cause{};  // one word; docs/runbook.md lists them
-  Level level = Level::kWarning;
+  ProblemLevel level = ProblemLevel::kWarning;
   bool stops_locks = false;
   std::uint16_t node = 0;
   std::string text{};
@@ -195,7 +195,7 @@ struct Contention {
 struct NodeStatus : Figures {
   std::string node{};  // its name
   std::string cluster_name{};
-  std::vector<Problem> problems{};
+  std::vector<ListedProblem> problems{};
   std::string not_ready_because{};
   std::int64_t ready_in_ms = 0;
   std::int64_t sessions_max = 0;

@@ -176,7 +176,7 @@ struct NamespaceOrder : Question {
   }
 };
 
-struct Backup : Ordered {
+struct BackupText : Ordered {
   std::string backup{};  // the file in base64, secrets included
   std::size_t keys = 0;
   std::size_t kept = 0;
@@ -195,7 +195,7 @@ struct Backup : Ordered {
 
 struct BackupOrder : Question {
   static constexpr const QuestionRow& kRow = *find_question("backup");
-  using Answer = Backup;
+  using Answer = BackupText;
 };
 
 }  // namespace driftlock::admin

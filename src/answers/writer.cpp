@@ -146,7 +146,8 @@ std::string write(Value value, Encoding encoding) {
 }
 
 std::string write(const Error& error, Encoding encoding) {
-  return write(value_of(Refusal{error.message, std::string(word_for(error.code))}), encoding);
+  return write(value_of(RefusedQuestion{error.message, std::string(word_for(error.code))}),
+               encoding);
 }
 
 std::string_view word_for(ErrorCode code) {

@@ -20,7 +20,7 @@ constexpr int kInvalid = -2;
 constexpr int kPending = -3;
 
 // Packed by Python; the lock's name follows, or mode, length and key of each member of a group.
-struct [[gnu::packed]] Question {
+struct [[gnu::packed]] PythonQuestion {
   wire::Op op;
   wire::Mode mode;
   std::uint8_t blocks;
@@ -173,7 +173,7 @@ void read_rank(const char* bytes, client::Operation& operation) {
   operation.text.assign(bytes + sizeof(terms), terms.items_length);
 }
 
-void read_question(const Question& asked, const PythonConnection& connection,
+void read_question(const PythonQuestion& asked, const PythonConnection& connection,
                    client::Operation& operation) {
   operation.op = asked.op;
   operation.mode = asked.mode;
@@ -295,7 +295,7 @@ void driftlock_python1_disconnect(PythonConnection* connection) {
 }
 
 // The node's status, kNoAnswer or kPending.
-int driftlock_python1_ask(PythonConnection* connection, Handle* handle, const Question* asked,
+int driftlock_python1_ask(PythonConnection* connection, Handle* handle, const PythonQuestion* asked,
                           const Handle* granted_by) {
   constexpr Nanoseconds kBlocksNs = 5 * kMillisecond;
   Call& call = begin(*handle, *connection);

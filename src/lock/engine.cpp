@@ -141,11 +141,13 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
                                      std::uint64_t key_hash, const RequestContext& context,
                                      Reply& reply) {
   begin_reply(request, reply);
-  if (!wire::uses_slot(request.op))
-    return questions_.tell(session, request, key_hash, context, reply);
-  if (request.op == Op::kAcquireGroup) {  // a group without the records that name its locks is none
-    reply.status = Status::kBadRequest;
-    return;
+  if (request.op != Op::kAcquire && request.op != Op::kRelease) [[unlikely]] {
+    if (!wire::uses_slot(request.op))
+      return questions_.tell(session, request, key_hash, context, reply);
+    if (request.op == Op::kAcquireGroup) {  // without the records that name its locks
+      reply.status = Status::kBadRequest;
+      return;
+    }
   }
   const std::uint32_t digest = digest_of(request, key_hash);
   if (!admit(session, request, digest, context, reply)) return;
@@ -157,7 +159,7 @@ std::uint64_t Engine::prefetch(std::uint32_t session, const Request& request) co
     serve(session, request, key_hash, slot, context);
     queues_.serve(context.now);
   }
-  answers_.write(session, request.slot, slot, reply);
+  answers_.write(session, slot, reply);
   if ((request.flags & wire::kGrantAgain) != 0)
     grant_again(session, request, key_hash, context.now, reply);
 }
@@ -233,7 +235,7 @@ void Engine::handle_group(std::uint32_t session, const Request& request, std::sp
     } else {
       slot.status = Status::kBadRequest;
     }
-    answers_.write(session, request.slot, slot, reply);
+    answers_.write(session, slot, reply);
   }
   // What is repeated may pass for the group's by its digest, and be another operation.
   const bool has_tokens = reply.status == Status::kOk || reply.status == Status::kWrongOwner ||
@@ -315,7 +317,7 @@ bool Engine::admit(std::uint32_t session_index, const Request& request, std::uin
     } else if (slot.digest != digest) {
       reply.status = Status::kFalseRepeat;
     } else {
-      answers_.write(session_index, request.slot, slot, reply);
+      answers_.write(session_index, slot, reply);
       if (request.op == Op::kRelease && (request.flags & wire::kGrantAgain) != 0)
         recall_missed_grant(session_index, request, context.now);
     }

@@ -131,7 +131,8 @@ admin::Holders ask_waits(const StatusSettings& settings, const admin::NodeStatus
 
 // As monitors expect it of a plugin: 0 good, 1 warning, 2 critical.
 int check_status(const admin::NodeStatus& status) {
-  if (!status.ready || std::ranges::any_of(status.problems, &admin::Problem::stops_locks)) return 2;
+  if (!status.ready || std::ranges::any_of(status.problems, &admin::ListedProblem::stops_locks))
+    return 2;
   return status.problems.empty() && status.deadlocks.empty() ? 0 : 1;
 }
 

@@ -32,7 +32,7 @@ int backup_command(const BackupSettings& settings, const Report& report) {
                        "\"" + settings.file + "\" is not the name of a regular file");
   BackupSettings patient = settings;
   if (!settings.has_timeout) patient.timeout_ns = 120 * kSecond;
-  Result<admin::Backup> made = ask_admin(patient, admin::BackupOrder());
+  Result<admin::BackupText> made = ask_admin(patient, admin::BackupOrder());
   if (!made.ok()) return report.fail(made.error());
   if (const Status written = write_backup(settings.file, made->backup); !written.ok())
     return report.fail(kExitOutput, "output", written.error().message);

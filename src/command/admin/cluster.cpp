@@ -28,7 +28,7 @@ std::string describe_nodes(const admin::Cluster& cluster) {
   std::string lines =
       formatted("node  slots  state     address               name  (map {}, asked at node {})",
                 cluster.map_version, cluster.self);
-  for (const admin::Member& node : cluster.nodes) {
+  for (const admin::ListedNode& node : cluster.nodes) {
     const char* const idle = node.heard == true ? "waiting" : "silent";
     lines += formatted("\n{:>4}  {:>5}  {:<8}  {:<20}  {}", node.node, node.slots,
                        node.alive ? node.state : idle, node.address, node.name);
@@ -206,9 +206,9 @@ int tell_owner(const Settings& settings, const std::string& name, const Report& 
 std::uint16_t id_of_node(const Settings& settings, const std::string& word) {
   if (const auto id = whole_number(word)) return *id;
   const Result<admin::Cluster> cluster = ask_admin(settings, admin::ClusterQuestion());
-  if (!cluster.ok() || std::ranges::count(cluster->nodes, word, &admin::Member::name) != 1)
+  if (!cluster.ok() || std::ranges::count(cluster->nodes, word, &admin::ListedNode::name) != 1)
     return 0;
-  return std::ranges::find(cluster->nodes, word, &admin::Member::name)->node;
+  return std::ranges::find(cluster->nodes, word, &admin::ListedNode::name)->node;
 }
 
 // A node refuses to remove a dead peer until its slots are taken over, and for a few seconds more.
@@ -261,7 +261,7 @@ std::optional<int> order_for_node(const ClusterSettings& settings, const Report&
   const auto first = whole_number(words[1].substr(0, dash));
   const auto last = dash == std::string::npos ? first : whole_number(words[1].substr(dash + 1));
   if (!first || !last) return std::nullopt;
-  return tell(settings, report, admin::MoveOrder{{}, *first, *last, node},
+  return tell(settings, report, admin::MoveSlotsOrder{{}, *first, *last, node},
               [](const admin::Moving& answer) {
                 return formatted("moving {} to node {}", counted(answer.moving, "slot"), answer.to);
               });

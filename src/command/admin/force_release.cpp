@@ -69,7 +69,7 @@ int fail_unstored(const admin::Released& answer, const Report& report) {
 std::vector<ListedHold> holds_of(const std::string& client, const admin::Holders& answer) {
   const std::optional<std::uint64_t> id = client_id_in(client);
   std::vector<ListedHold> holds;
-  for (const admin::Lock& lock : answer.locks) {
+  for (const admin::ShownLock& lock : answer.locks) {
     for (const admin::Holder& holder : lock.holders) {
       if (!client.empty() && (id ? holder.client_id != *id : holder.name != client)) continue;
       if (holder.token == 0) continue;  // in an order, that means all holders

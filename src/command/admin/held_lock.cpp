@@ -11,7 +11,7 @@ namespace {
 // Adds the held locks that `named` fits.
 void add_held(const SearchSettings& named, std::uint64_t token, const admin::Holders& answer,
               std::vector<HeldLockName>& found) {
-  for (const admin::Lock& lock : answer.locks) {
+  for (const admin::ShownLock& lock : answer.locks) {
     std::vector<std::string> holders;
     std::vector<std::uint64_t> tokens;
     for (const admin::Holder& holder : lock.holders) {

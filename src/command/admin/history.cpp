@@ -169,7 +169,7 @@ class HistoryText {
   const Nanoseconds tai_offset_ns_;
 };
 
-std::string describe_history(const admin::History& found) {
+std::string describe_history(const admin::PastClaims& found) {
   const HistoryText words(found.tai_offset_ns);
   std::multimap<Nanoseconds, std::string> in_order;
   for (const admin::Gap& gap : found.gaps)
@@ -223,7 +223,8 @@ int history_command(const HistorySettings& settings, const Report& report) {
     if (option != "--until") question.from_unix_ms = at->earliest / kMillisecond;
     if (option != "--since") question.to_unix_ms = at->latest / kMillisecond;
   }
-  const Result<admin::History> answer = ask_about_lock(settings, question, &admin::History::holds);
+  const Result<admin::PastClaims> answer =
+      ask_about_lock(settings, question, &admin::PastClaims::holds);
   if (!answer.ok()) return report.fail(answer.error());
   report.answer(answer.value(), report.json() ? "" : describe_history(answer.value()));
   return kExitOk;

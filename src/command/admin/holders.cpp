@@ -31,7 +31,7 @@ struct WatchSettings : Settings {
 
 using nlohmann::json;
 
-std::string priority_of(const admin::Claimant& claimant) {
+std::string priority_of(const admin::ListedClaimant& claimant) {
   return claimant.priority == 0 ? "" : "  priority " + std::to_string(claimant.priority);
 }
 
@@ -51,7 +51,7 @@ void describe_holder(const admin::Holder& holder, std::string& lines) {
   if (holder.kept_for == kEarlyGrant) lines += "  granted early, not known to be used";
 }
 
-void describe_claims(const admin::Lock& lock, std::string& lines) {
+void describe_claims(const admin::ShownLock& lock, std::string& lines) {
   lines += formatted("{}{}  {}  waiting {}", lines.empty() ? "" : "\n", lock_label(lock), lock.mode,
                      lock.waiters);
   if (lock.node != 0) lines += "  at node " + std::to_string(lock.node);
@@ -226,7 +226,7 @@ Result<admin::Holders> ask_holders(const HoldersFilter& settings) {
   for (bool goes_on = true; goes_on;) {
     Result<admin::Holders> page = ask_admin(settings, question);
     if (!page.ok()) return page;
-    for (admin::Lock& lock : page->locks) {
+    for (admin::ShownLock& lock : page->locks) {
       const bool is_new = seen.insert(std::to_string(lock.namespace_id) + ":" + lock.key).second;
       if (is_new && seen.size() > settings.skip && seen.size() <= wanted)
         whole.locks.push_back(std::move(lock));
@@ -254,7 +254,7 @@ int holders_command(const HoldersSettings& settings, const Report& report) {
   const Result<admin::Holders> answer = ask_holders(settings);
   if (!answer.ok()) return report.fail(answer.error());
   std::string lines;
-  for (const admin::Lock& lock : answer->locks) {
+  for (const admin::ShownLock& lock : answer->locks) {
     if (!report.json()) describe_claims(lock, lines);
   }
   lines = with_unknown(answer.value(), lines, nothing_found(settings));

@@ -100,7 +100,7 @@ void append_reading(admin::Holders part, admin::Holders& whole) {
   whole = std::move(part);
 }
 
-void append_reading(admin::History part, admin::History& whole) {
+void append_reading(admin::PastClaims part, admin::PastClaims& whole) {
   part.holds.insert_range(part.holds.begin(), whole.holds);
   part.failed_waits.insert_range(part.failed_waits.begin(), whole.failed_waits);
   part.waits_truncated = part.waits_truncated || whole.waits_truncated;

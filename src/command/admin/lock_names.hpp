@@ -20,7 +20,7 @@ namespace driftlock::cli {
 
 // Adds the lists of a further reading.
 void append_reading(admin::Holders part, admin::Holders& whole);
-void append_reading(admin::History part, admin::History& whole);
+void append_reading(admin::PastClaims part, admin::PastClaims& whole);
 
 // Asks `question` for every reading, and joins the answers. `list`: the main one of an answer.
 template <typename Asked, typename Answer, typename List>

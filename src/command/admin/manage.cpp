@@ -16,7 +16,7 @@ struct LogLevelSettings : Settings {
   std::string level;
 };
 
-std::string describe_client(const admin::Client& client) {
+std::string describe_client(const admin::ListedClient& client) {
   std::string line =
       formatted("{}  id {}  sessions {}  operations {}  holding {}", printable(client.name),
                 client.client_id, client.sessions, client.operations, client.holding);
@@ -34,7 +34,7 @@ std::string describe_client(const admin::Client& client) {
     opinions.push_back(name + (score ? formatted(" {:.3g}", *score) : " learning"));
   if (!opinions.empty()) line += "  (" + joined(opinions, ", ") + ")";
   if (client.suspect) line += "  SUSPECT";
-  for (const admin::Finding& finding : client.findings)
+  for (const admin::ShownFinding& finding : client.findings)
     line += (finding.suspect ? "\n  suspect: " : "\n  ") + printable(finding.text);
   return line;
 }
@@ -65,7 +65,7 @@ int clients_command(const SearchSettings& settings, const Report& report) {
   return tell(settings, report, admin::ClientsQuestion{search_of(settings)},
               [&](const admin::Clients& answer) {
                 std::string lines;
-                for (const admin::Client& client : answer.clients)
+                for (const admin::ListedClient& client : answer.clients)
                   lines += (lines.empty() ? "" : "\n") + describe_client(client);
                 return with_unknown(answer, lines,
                                     settings.skip != 0 ? "the list ends before this page"

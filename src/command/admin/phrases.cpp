@@ -20,7 +20,7 @@ std::string describe_member(const admin::MemberStatus& node) {
 
 // The holder that a client in a deadlock waits for; empty if the answer does not list the lock.
 std::string name_blocker(const admin::Holders& holders, const admin::Wait& wait) {
-  for (const admin::Lock& lock : holders.locks) {
+  for (const admin::ShownLock& lock : holders.locks) {
     if (lock.key != wait.key || lock.namespace_id != wait.namespace_id) continue;
     for (const admin::Holder& holder : lock.holders) {
       if (lock.holders.size() == 1 || holder.session_id == wait.waits_for)
@@ -82,7 +82,7 @@ std::string lock_label(const admin::NamedLock& lock) {
          ":" + printable(lock.key);
 }
 
-std::string name_claimant(const admin::Claimant& claimant) {
+std::string name_claimant(const admin::ListedClaimant& claimant) {
   const std::string more = joined({claimant.who, claimant.address}, "; ");
   return printable(claimant.name + (more.empty() ? "" : " (" + more + ")"));
 }
@@ -95,12 +95,12 @@ std::string list_nodes(const std::vector<std::uint16_t>& nodes, const char* sepa
 }
 
 // If a node is not ready, its first problem says why.
-std::string describe_problems(const std::vector<admin::Problem>& problems, bool is_ready) {
+std::string describe_problems(const std::vector<admin::ListedProblem>& problems, bool is_ready) {
   std::string lines;
-  for (const admin::Problem& problem : problems) {
-    lines += !is_ready && lines.empty()              ? "\nNOT READY "
-             : problem.level == admin::Level::kError ? "\nerror     "
-                                                     : "\nwarning   ";
+  for (const admin::ListedProblem& problem : problems) {
+    lines += !is_ready && lines.empty()                     ? "\nNOT READY "
+             : problem.level == admin::ProblemLevel::kError ? "\nerror     "
+                                                            : "\nwarning   ";
     lines += printable(problem.text);
     for (const std::string& detail : problem.details) lines += "\n          " + printable(detail);
     lines += "\n          remedy: " + printable(problem.remedy);

@@ -27,13 +27,13 @@ void add_search_options(CommandSyntax& line, SearchSettings& own);
 // "10:invoices", or "billing:invoices" if the namespace has a name.
 [[nodiscard]] std::string lock_label(const admin::NamedLock& lock);
 // "backup (nightly.sh, process 4711 on web1; 192.0.2.7:40123)"
-[[nodiscard]] std::string name_claimant(const admin::Claimant& claimant);
+[[nodiscard]] std::string name_claimant(const admin::ListedClaimant& claimant);
 // "1, 2, 3"
 [[nodiscard]] std::string list_nodes(const std::vector<std::uint16_t>& nodes,
                                      const char* separator = ", ");
 
 // Each line of these begins with a newline.
-[[nodiscard]] std::string describe_problems(const std::vector<admin::Problem>& problems,
+[[nodiscard]] std::string describe_problems(const std::vector<admin::ListedProblem>& problems,
                                             bool is_ready = true);
 [[nodiscard]] std::string describe_deadlocks(const admin::Holders& holders);
 [[nodiscard]] std::string describe_members(const admin::NodeStatus& status);

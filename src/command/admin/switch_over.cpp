@@ -11,7 +11,7 @@
 namespace driftlock::cli {
 namespace {
 
-bool is_called(const admin::Claimant& waiter, const std::string& word) {
+bool is_called(const admin::ListedClaimant& waiter, const std::string& word) {
   const std::string& address = waiter.address;
   return !word.empty() &&
          std::ranges::contains(
@@ -21,7 +21,7 @@ bool is_called(const admin::Claimant& waiter, const std::string& word) {
 }
 
 // A program opens another session if its lock moves.
-bool is_same_program(const admin::Claimant& one, const admin::Claimant& other) {
+bool is_same_program(const admin::ListedClaimant& one, const admin::ListedClaimant& other) {
   return one.session_id == other.session_id ||
          (!one.process.empty() && one.client_id == other.client_id && one.who == other.who);
 }
@@ -41,9 +41,10 @@ std::string list_waiters(const std::vector<admin::Waiter>& waiters) {
   return lines;
 }
 
-Result<admin::Claimant> find_waiter(const admin::Holders& answer, const std::string& candidate) {
+Result<admin::ListedClaimant> find_waiter(const admin::Holders& answer,
+                                          const std::string& candidate) {
   std::vector<admin::Waiter> all;
-  for (const admin::Lock& each : answer.locks)
+  for (const admin::ShownLock& each : answer.locks)
     all.append_range(each.queue.value_or(std::vector<admin::Waiter>()));
   std::vector<admin::Waiter> called = all;
   std::erase_if(called, [&](const admin::Waiter& each) { return !is_called(each, candidate); });
@@ -55,17 +56,17 @@ Result<admin::Claimant> find_waiter(const admin::Holders& answer, const std::str
       std::ssize(called))
     return Error{name +
                  " names several waiters; give a session or a description:" + list_waiters(called)};
-  return admin::Claimant(called[0]);
+  return admin::ListedClaimant(called[0]);
 }
 
 }  // namespace
 
-Result<admin::Claimant> choose_successor(const Settings& settings, const HeldLockName& lock,
-                                         const std::string& candidate) {
+Result<admin::ListedClaimant> choose_successor(const Settings& settings, const HeldLockName& lock,
+                                               const std::string& candidate) {
   if (ItemKey::parse(lock.key)) return Error{"--to is for locks, not for the items of a pool"};
   const Result<admin::Holders> answer = ask_all_holders(settings, search_for(lock), true);
   if (!answer.ok()) return answer.error();
-  Result<admin::Claimant> waiter = find_waiter(answer.value(), candidate);
+  Result<admin::ListedClaimant> waiter = find_waiter(answer.value(), candidate);
   if (!waiter.ok()) return waiter;
   const admin::HoldOrder named{for_cluster<admin::Question>(), lock.namespace_id, lock.key};
   const Result<admin::Begun> chosen =
@@ -76,12 +77,13 @@ Result<admin::Claimant> choose_successor(const Settings& settings, const HeldLoc
 }
 
 Status check_successor(const Settings& settings, const HeldLockName& lock,
-                       const admin::Claimant& chosen) {
+                       const admin::ListedClaimant& chosen) {
   using Clock = std::chrono::steady_clock;
   const std::uint64_t former = std::ranges::max(lock.tokens);
   const auto give_up_at = Clock::now() + std::chrono::nanoseconds(settings.timeout_ns);
   for (; Clock::now() < give_up_at; std::this_thread::sleep_for(std::chrono::milliseconds(20))) {
-    Result<admin::History> history = ask_admin(settings, admin::HistoryQuestion{search_for(lock)});
+    Result<admin::PastClaims> history =
+        ask_admin(settings, admin::HistoryQuestion{search_for(lock)});
     if (!history.ok()) return history.error();
     std::erase_if(history->holds,
                   [&](const admin::PastClaim& hold) { return hold.token <= former; });

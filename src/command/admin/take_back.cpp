@@ -39,7 +39,7 @@ struct HoldLeft {
 std::vector<HoldLeft> holders_left(const HeldLockName& lock, const admin::Holders& answer) {
   const std::unordered_set tokens(lock.tokens.begin(), lock.tokens.end());
   std::vector<HoldLeft> left;
-  for (const admin::Lock& each : answer.locks) {
+  for (const admin::ShownLock& each : answer.locks) {
     for (const admin::Holder& holder : each.holders) {
       if (holder.kept_for != admin::KeptFor::kEarlyGrant && tokens.contains(holder.token))
         left.push_back({holder.token, {each.node, holder.session_id}, holder.is_only_kept()});
@@ -50,10 +50,10 @@ std::vector<HoldLeft> holders_left(const HeldLockName& lock, const admin::Holder
 
 int take_from_holders(const TakeBackSettings& settings, const HeldLockName& lock,
                       const Report& report) {
-  std::optional<admin::Claimant> chosen;
+  std::optional<admin::ListedClaimant> chosen;
   const auto choose = [&] { return choose_successor(settings, lock, *settings.candidate); };
   if (settings.candidate) {
-    const Result<admin::Claimant> first = choose();
+    const Result<admin::ListedClaimant> first = choose();
     if (!first.ok())
       return report.fail(
           {lock.name() + " stays with its holder: " + first.error().message, first.error().code});

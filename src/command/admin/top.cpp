@@ -36,16 +36,16 @@ constexpr std::size_t kClientsShown = 5;
 
 struct Look {
   admin::NodeStatus status;
-  admin::Holders held;                             // hottest first
-  std::map<std::uint64_t, admin::Client> clients;  // by id; none where they are not profiled
+  admin::Holders held;                                   // hottest first
+  std::map<std::uint64_t, admin::ListedClient> clients;  // by id; none where they are not profiled
   SteadyTime at;
 };
 
-struct BusyClient : admin::Client {
+struct BusyClient : admin::ListedClient {
   std::uint64_t per_second = 0;
 
   void fields(admin::Fields& f) {
-    admin::Client::fields(f);
+    admin::ListedClient::fields(f);
     f("per_second", per_second);
   }
 };
@@ -80,12 +80,12 @@ std::uint64_t sum_of(const admin::NodeStatus& status, std::uint64_t admin::Figur
   return sum;
 }
 
-std::int64_t longest_wait_ms(const admin::Lock& lock) {
+std::int64_t longest_wait_ms(const admin::ShownLock& lock) {
   if (!lock.queue || lock.queue->empty()) return 0;
   return std::ranges::max_element(*lock.queue, {}, &admin::Waiter::waited_ms)->waited_ms;
 }
 
-std::int64_t held_ms(const admin::Lock& lock) {
+std::int64_t held_ms(const admin::ShownLock& lock) {
   if (lock.holders.empty()) return 0;
   return std::ranges::max_element(lock.holders, {}, &admin::Holder::since_ms)->since_ms;
 }
@@ -101,11 +101,11 @@ Result<admin::Holders> hottest(const TopSettings& settings) {
     if (!answer.ok()) return answer;
     if (!answer->incomplete.empty()) held.incomplete = answer->incomplete;
     held.truncated = held.truncated || answer->truncated;
-    for (admin::Lock& lock : answer->locks) {
+    for (admin::ShownLock& lock : answer->locks) {
       if (waiting || lock.waiters == 0) held.locks.push_back(std::move(lock));
     }
   }
-  std::ranges::stable_sort(held.locks, std::greater(), [](const admin::Lock& lock) {
+  std::ranges::stable_sort(held.locks, std::greater(), [](const admin::ShownLock& lock) {
     return std::tuple(lock.waiters, longest_wait_ms(lock), held_ms(lock));
   });
   return held;
@@ -121,7 +121,8 @@ Result<Look> look(const TopSettings& settings) {
   admin::ClientsQuestion question{search_of(settings)};
   question.limit = kClientsLookedAt;
   if (const Result<admin::Clients> clients = ask_admin(settings, question); clients.ok()) {
-    for (const admin::Client& client : clients->clients) found.clients[client.client_id] = client;
+    for (const admin::ListedClient& client : clients->clients)
+      found.clients[client.client_id] = client;
   }
   return found;
 }
@@ -178,7 +179,7 @@ std::vector<BusyClient> busiest_clients(const Look& before, const Look& now) {
   std::vector<BusyClient> clients;
   for (const auto& [id, client] : now.clients) {
     const auto earlier = before.clients.find(id);
-    const admin::Client& known = earlier == before.clients.end() ? client : earlier->second;
+    const admin::ListedClient& known = earlier == before.clients.end() ? client : earlier->second;
     clients.push_back({client, per_second(rise(known.operations, client.operations), before, now)});
   }
   std::ranges::stable_sort(clients, std::greater(), [](const BusyClient& client) {
@@ -209,7 +210,7 @@ std::string clock_line(const admin::Clock& clock) {
          format_duration(clock.sigma_ns.value_or(0)) + "  source " + clock.source;
 }
 
-std::string describe_lock(const admin::Lock& lock) {
+std::string describe_lock(const admin::ShownLock& lock) {
   std::string holders;
   for (const admin::Holder& holder : lock.holders) {
     if (holders.size() > 40) {
@@ -246,7 +247,7 @@ std::vector<std::string> describe(const Sample& sample, std::size_t locks_max) {
   describe_busiest(sample.clients, lines);
   lines.emplace_back(formatted("{:<{}}  {:<9}  {:>7}  {:>10}  {:>10}  {}", "LOCK", kKeyWidth,
                                "MODE", "WAITING", "LONGEST", "HELD FOR", "BY"));
-  for (const admin::Lock& lock : sample.locks) {
+  for (const admin::ShownLock& lock : sample.locks) {
     if (locks_max-- == 0) break;
     lines.push_back(describe_lock(lock));
   }

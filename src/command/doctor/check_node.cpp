@@ -28,12 +28,13 @@ Findings ask_node(const std::string& socket) {
              {"journalctl -u driftlockd -n 50", "systemctl restart driftlockd"}}};
   }
   Findings findings;
-  for (const admin::Problem& problem : status->problems) {
-    findings.push_back({kNode,
-                        problem.level == admin::Level::kError ? Level::kError : Level::kWarning,
-                        printable(problem.text),
-                        "remedy: " + printable(problem.remedy),
-                        {"driftlock status"}});
+  for (const admin::ListedProblem& problem : status->problems) {
+    findings.push_back(
+        {kNode,
+         problem.level == admin::ProblemLevel::kError ? Level::kError : Level::kWarning,
+         printable(problem.text),
+         "remedy: " + printable(problem.remedy),
+         {"driftlock status"}});
   }
   if (!findings.empty()) return findings;
   if (status->ready) return {{kNode, Level::kGood, "the node runs and grants locks", ""}};

@@ -32,11 +32,11 @@ Findings check_running_clock(const Site& site) {
   if (!status.ok()) return {};
   const admin::Clock& clock = status->clock;
   Findings findings;
-  for (const admin::Problem& problem : status->problems) {
+  for (const admin::ListedProblem& problem : status->problems) {
     if (!problem.cause.starts_with("clock_")) continue;
-    findings.push_back(
-        clock_finding(problem.level == admin::Level::kError ? Level::kError : Level::kWarning,
-                      printable(problem.text), "remedy: " + printable(problem.remedy)));
+    findings.push_back(clock_finding(
+        problem.level == admin::ProblemLevel::kError ? Level::kError : Level::kWarning,
+        printable(problem.text), "remedy: " + printable(problem.remedy)));
   }
   const ClockKeeper keeper = find_clock_keeper();
   if (!clock.evidence.unasked.empty() && keeper != ClockKeeper::kUnknown &&

@@ -113,7 +113,7 @@ Result<std::size_t> choose_node_id(const AddSettings& settings, const admin::Clu
   std::uint16_t highest = 0;
   const std::optional<SocketAddress> host = SocketAddress::parse(new_host);
   for (const admin::StoppedMember& node : cluster.stopped) highest = std::max(highest, node.node);
-  for (const admin::Member& node : cluster.nodes) {
+  for (const admin::ListedNode& node : cluster.nodes) {
     highest = std::max(highest, node.node);
     if (!node.alive) continue;
     if (node.node == settings.node_id)

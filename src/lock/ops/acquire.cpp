@@ -74,6 +74,7 @@ Status LockOperations::admit(const Asked& asked, const ClockReading& now) {
     slot.status = Status::kBadRequest;
     return;
   }
+  [[assume(request.key_length <= wire::kKeyBytesMax)]];  // or it would have no hash
   if ((request.flags & wire::kTakeOver) != 0 && !ledger_.namespaces.fence(request.namespace_id)) {
     slot.status = Status::kDenied;
     return;
@@ -211,7 +212,8 @@ void LockOperations::take_or_wait(std::uint32_t lock, const Asked& asked, bool t
       slot.status = Status::kFull;
       return;
     }
-    ledger_.set_priority(claim, wire::priority_of(asked.request));
+    if (wire::priority_of(asked.request) != 0) [[unlikely]]
+      ledger_.set_priority(claim, wire::priority_of(asked.request));
     const bool has_waited = (asked.request.flags & wire::kWaitedBefore) != 0;
     ledger_.begin_use(claim, HoldStep::kGranted,
                       has_waited ? waited_before_us(waiting_since(asked.request), now) : 0);

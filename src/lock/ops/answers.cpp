@@ -30,6 +30,15 @@ void write_item(const RequestSlot& slot, wire::Reply& reply) {
   wire::as<wire::ItemReply>(reply).suffix = slot.item.suffix;
 }
 
+void write_redirect(const RequestSlot& slot, wire::Reply& reply) {
+  auto& redirect = wire::as<wire::RedirectReply>(reply);
+  redirect.owner = slot.elsewhere.endpoint;
+  redirect.epoch = slot.elsewhere.epoch_or_token;
+  // If part of a group has moved, the rest stays held until its client cancels the group.
+  if (slot.op == Op::kAcquireGroup && slot.group != kNil) redirect.is_divided = 1;
+  write_item(slot, reply);
+}
+
 void write_cause(std::string_view text, Push& push) {
   push.more.fill(wire::More{});
   push.more_count = (text.size() + kBodyBytes - 1) / kBodyBytes;
@@ -62,29 +71,14 @@ void write_cause(std::string_view text, Push& push) {
 
 }  // namespace
 
-void Answers::write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
-                    wire::Reply& reply) const {
-  reply.op = slot.op;
+void Answers::write(std::uint32_t session, const RequestSlot& slot, wire::Reply& reply) const {
   reply.status = slot.status;
-  reply.slot = slot_index;
-  reply.mode = slot.mode;
-  reply.sequence = slot.sequence;
   if (authority_.ownership.duties() != nullptr) {
     reply.map_version = authority_.ownership.duties()->version;
-    if (slot.status == Status::kWrongOwner) {
-      auto& redirect = wire::as<wire::RedirectReply>(reply);
-      redirect.owner = slot.elsewhere.endpoint;
-      redirect.epoch = slot.elsewhere.epoch_or_token;
-      // If part of a group has moved, the rest stays held until its client cancels the group.
-      if (slot.op == Op::kAcquireGroup && slot.group != kNil) redirect.is_divided = 1;
-      write_item(slot, reply);
-      return;
-    }
+    if (slot.status == Status::kWrongOwner) return write_redirect(slot, reply);
   }
   switch (slot.op) {
     case Op::kAcquireItem:
-      if (slot.state == SlotState::kAnswered && slot.status == Status::kOk) write_item(slot, reply);
-      [[fallthrough]];
     case Op::kAcquire:
     case Op::kAcquireGroup:
     case Op::kConvert:
@@ -106,6 +100,8 @@ void Answers::write(std::uint32_t session, std::uint8_t slot_index, const Reques
           reply.lease_end_ns = std::min(told.lease_end_ns, authority_.leases.horizon());
         if (authority_.leases.hides_ends()) [[unlikely]]
           reply.lease_end_ns = 0;
+        if (slot.op == Op::kAcquire) break;
+        write_item(slot, reply);
         if (slot.op == Op::kRenew)
           write_session_state(ledger_, take_backs_, session, slot,
                               wire::as<wire::RenewReply>(reply));
@@ -177,7 +173,11 @@ bool Answers::write_late_answer(const PushRef& ref, Push& push) const {
   // Skip it if a repeat has been answered meanwhile, or the record belongs to another session now.
   if (slot.sequence != ref.sequence || slot.state != SlotState::kAnswered) return false;
   push.reply = wire::Reply{};
-  write(ref.session, ref.slot, slot, push.reply);
+  push.reply.op = slot.op;
+  push.reply.slot = ref.slot;
+  push.reply.mode = slot.mode;
+  push.reply.sequence = slot.sequence;
+  write(ref.session, slot, push.reply);
   if (slot.op == Op::kAcquireGroup && slot.status == Status::kOk) {
     push.more.fill(wire::More{});
     push.more_count = claims_.groups.write_grants(slot, push.more);

@@ -20,9 +20,8 @@ class Answers {
           const TakeBacks& take_backs)
       : ledger_(ledger), authority_(authority), claims_(claims), take_backs_(take_backs) {}
 
-  // `reply` must be empty.
-  void write(std::uint32_t session, std::uint8_t slot_index, const RequestSlot& slot,
-             wire::Reply& reply) const;
+  // `reply` must be empty but for the request's operation, slot, mode and sequence.
+  void write(std::uint32_t session, const RequestSlot& slot, wire::Reply& reply) const;
   // False if the push is out of date.
   [[nodiscard]] bool write(const PushRef& ref, Push& push) const;
   // Exchanges the causes that requests to step down state. They are sorted by session.

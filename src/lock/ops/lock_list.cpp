@@ -10,14 +10,14 @@ namespace {
 constexpr std::uint32_t kListedPerPage = 2048;  // records that are scanned
 static_assert(sizeof(wire::ListedLock) + kNameBytesMax <= (wire::kOpsSentMax - 1) * kBodyBytes);
 
-struct Page {
+struct ListPage {
   Bodies bodies;
   unsigned count = 0;
   std::uint64_t suspended = 0;  // see wire::ListReply
 };
 
 // False if the page has no room for it.
-bool list_lock(const Ledger& ledger, std::uint32_t lock, std::string_view prefix, Page& page) {
+bool list_lock(const Ledger& ledger, std::uint32_t lock, std::string_view prefix, ListPage& page) {
   std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
   std::string_view name =
       ledger.descriptions.name_of(as_text({bytes.data(), ledger.locks.copy_key(lock, bytes)}));
@@ -53,7 +53,7 @@ void write_lock_list(const Ledger& ledger, const SlotOwnership& ownership, const
   const LockTable& locks = ledger.locks;
   auto lock = static_cast<std::uint32_t>(std::min<std::uint64_t>(request.page, locks.locks_end()));
   const std::uint32_t end = lock + std::min(kListedPerPage, locks.locks_end() - lock);
-  Page page{Bodies(more)};
+  ListPage page{Bodies(more)};
   for (; lock < end; ++lock) {
     if (!locks.in_use(lock) || locks.namespace_of(lock) != request.namespace_id) continue;
     if (ownership.duty_of_lock(lock).state == DutyState::kForeign) continue;

@@ -124,7 +124,9 @@ class Ledger {
 
   // A hold has the priority of its wait.
   [[nodiscard]] std::uint8_t priority_of(std::uint32_t claim) const {
-    return prioritized_ == 0 ? 0 : priorities_[claim];
+    if (prioritized_ == 0) [[likely]]
+      return 0;
+    return priorities_[claim];
   }
   [[nodiscard]] bool has_priorities() const { return prioritized_ != 0; }
   void set_priority(std::uint32_t claim, std::uint8_t priority) {
@@ -297,7 +299,8 @@ class Ledger {
   }
   void remove(std::uint32_t claim) {
     const std::uint32_t session = locks.claim(claim).session;
-    set_priority(claim, 0);
+    if (has_priorities()) [[unlikely]]
+      set_priority(claim, 0);
     locks.remove_claim(claim, sessions.at(session).claims);
     clients.unclaimed(session);
   }

@@ -122,7 +122,7 @@ constexpr Handler kOperatorHandlers[] = {
         [](auto& in, auto& asked) { return cluster_answer(in.view, asked); }),
     on<admin::WhereQuestion>([](auto& in, auto& asked) { return owner_answer(in.view, asked); }),
     on<admin::BusiestQuestion>([](auto& in, auto&) { return busiest_answer(in.view); }),
-    on<admin::MoveOrder>([](auto& in, auto& asked) { return move_slots(in.view, asked); }),
+    on<admin::MoveSlotsOrder>([](auto& in, auto& asked) { return move_slots(in.view, asked); }),
     on<admin::RotateOrder>(
         [](auto& in, auto& asked) { return rotate_key(in.view.for_settings(), asked); }),
     on<admin::KeysQuestion>(

@@ -130,19 +130,19 @@ void add_sessions(const ProfileTable& profiles, ClientLines& clients) {
   }
 }
 
-admin::Finding finding_answer(const ClientFinding& finding) {
-  admin::Finding answer{.text = finding.sentence(),
-                        .session_id = finding.session_id,
-                        .name = finding.name,
-                        .program = finding.program,
-                        .cause = finding.cause,
-                        .suspect = finding.kind == ClientFinding::Kind::kSuspect,
-                        .what = finding.what,
-                        .for_ms = finding.for_ns / kMillisecond,
-                        .locks = finding.locks,
-                        .holds = finding.holds,
-                        .waiters = finding.waiters,
-                        .done = finding.done};
+admin::ShownFinding finding_answer(const ClientFinding& finding) {
+  admin::ShownFinding answer{.text = finding.sentence(),
+                             .session_id = finding.session_id,
+                             .name = finding.name,
+                             .program = finding.program,
+                             .cause = finding.cause,
+                             .suspect = finding.kind == ClientFinding::Kind::kSuspect,
+                             .what = finding.what,
+                             .for_ms = finding.for_ns / kMillisecond,
+                             .locks = finding.locks,
+                             .holds = finding.holds,
+                             .waiters = finding.waiters,
+                             .done = finding.done};
   if (finding.warning && finding.warning->forecast) {
     const Forecast& forecast = *finding.warning->forecast;
     answer.forecast = {.resource = std::string(resource_name(*finding.warning)),
@@ -156,15 +156,16 @@ admin::Finding finding_answer(const ClientFinding& finding) {
   return answer;
 }
 
-admin::Client line_answer(const HoldsView& view, const ClientLine& line, const ClockReading& now) {
-  admin::Client answer{.client_id = line.client_id,
-                       .name = view.names.of(line.client_id),
-                       .sessions = line.sessions,
-                       .operations = line.operations,
-                       .holding = line.holding,
-                       .score = line.worst.score,
-                       .suspect = line.worst.suspect,
-                       .clock_off_ns = line.clock_off_ns};
+admin::ListedClient line_answer(const HoldsView& view, const ClientLine& line,
+                                const ClockReading& now) {
+  admin::ListedClient answer{.client_id = line.client_id,
+                             .name = view.names.of(line.client_id),
+                             .sessions = line.sessions,
+                             .operations = line.operations,
+                             .holding = line.holding,
+                             .score = line.worst.score,
+                             .suspect = line.worst.suspect,
+                             .clock_off_ns = line.clock_off_ns};
   answer.shortest_term_ns =
       std::max(shortest_term_for(line.delay_max_us * kMicrosecond), 10 * kMillisecond);
   for (const ClientFinding* finding : line.findings)
@@ -230,13 +231,13 @@ Result<admin::Clients> own_clients(const HoldsView& view, const admin::Search& q
   return answer;
 }
 
-auto rank_of(const admin::Client& client) {
+auto rank_of(const admin::ListedClient& client) {
   return std::tuple(client.suspect, !client.findings.empty(), client.score, client.operations,
                     client.client_id);
 }
 
 // Counts add up. The judgement is that of the node which thinks worst of the client.
-void add_client(admin::Client part, admin::Client& sum) {
+void add_client(admin::ListedClient part, admin::ListedClient& sum) {
   if (rank_of(sum) < rank_of(part)) std::swap(part, sum);
   sum.sessions += part.sessions;
   sum.operations += part.operations;
@@ -258,19 +259,19 @@ Result<admin::Clients> clients_answer(const HoldsView& view,
   if (std::ranges::none_of(answers, &NodeAnswer<admin::Clients>::ok))
     return std::ranges::find(answers, view.node_id(), &NodeAnswer<admin::Clients>::node)->answer;
   admin::Clients joined;
-  std::map<std::uint64_t, admin::Client> by_id;
+  std::map<std::uint64_t, admin::ListedClient> by_id;
   for (auto& each : answers) {
     if (!each.ok()) {
       joined.note_incomplete(each.failure());
       continue;
     }
     joined.truncated = joined.truncated || each.answer->truncated;
-    for (const admin::Client& client : each.answer->clients) {
+    for (const admin::ListedClient& client : each.answer->clients) {
       const auto [sum, is_new] = by_id.try_emplace(client.client_id, client);
       if (!is_new) add_client(client, sum->second);
     }
   }
-  std::multimap<decltype(rank_of({})), const admin::Client*, std::greater<>> ranked;
+  std::multimap<decltype(rank_of({})), const admin::ListedClient*, std::greater<>> ranked;
   for (const auto& [id, client] : by_id) ranked.emplace(rank_of(client), &client);
   joined.truncated = joined.truncated || ranked.size() > skip + limit;
   std::size_t place = 0;

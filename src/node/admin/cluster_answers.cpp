@@ -10,7 +10,7 @@
 namespace driftlock {
 namespace {
 
-admin::Member member_of(const ClusterReport::NodeLine& node) {
+admin::ListedNode member_of(const ClusterReport::NodeLine& node) {
   return {.node = node.record.id,
           .name = node.record.name,
           .address = address_text(node.record.client_endpoint()),
@@ -213,7 +213,7 @@ Result<admin::Draining> drain_node(const NodeView& view, const admin::DrainOrder
   return Error{"a node drains only itself, and this is node " + std::to_string(view.node_id())};
 }
 
-Result<admin::Moving> move_slots(const NodeView& view, const admin::MoveOrder& order) {
+Result<admin::Moving> move_slots(const NodeView& view, const admin::MoveSlotsOrder& order) {
   const std::int64_t last = order.last.value_or(order.first);
   if (order.first < 0 || last < order.first || last >= kSlotCount || order.node < 1 ||
       order.node > 65535) {

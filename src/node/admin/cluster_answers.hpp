@@ -17,7 +17,8 @@ namespace driftlock {
 // Takes an UndrainOrder too.
 [[nodiscard]] Result<admin::Draining> drain_node(const NodeView& view,
                                                  const admin::DrainOrder& order);
-[[nodiscard]] Result<admin::Moving> move_slots(const NodeView& view, const admin::MoveOrder& order);
+[[nodiscard]] Result<admin::Moving> move_slots(const NodeView& view,
+                                               const admin::MoveSlotsOrder& order);
 [[nodiscard]] Result<admin::Removing> remove_node(const NodeView& view,
                                                   const admin::RemoveOrder& order);
 

@@ -80,12 +80,12 @@ admin::NamedLock name_of(const LockLook& look, const LockLook::Entry& entry) {
   return {{entry.namespace_id}, look.name_of(entry)};
 }
 
-admin::Lock lock_of(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
-                    std::size_t claims_max) {
+admin::ShownLock lock_of(const HoldsView& view, const LockLook& look, const LockLook::Entry& entry,
+                         std::size_t claims_max) {
   const std::span holders =
       std::span(look.holders())
           .subspan(entry.holder_first, std::min(entry.holder_count, claims_max));
-  admin::Lock lock{name_of(look, entry)};
+  admin::ShownLock lock{name_of(look, entry)};
   lock.mode = holders.empty() ? "none" : entry.mode(holders.front());
   if (entry.permits_max == kPoolPermits) lock.mode = "pool";
   lock.lcore = entry.lcore;
@@ -112,7 +112,7 @@ std::vector<admin::Waiter> queue_of(const HoldsView& view, const LockLook& look,
   return queue;
 }
 
-void add_forecast(const std::vector<ContendedLock>& contended, admin::Lock& lock) {
+void add_forecast(const std::vector<ContendedLock>& contended, admin::ShownLock& lock) {
   for (const ContendedLock& each : contended) {
     if (each.name != lock.key || each.namespace_id != lock.namespace_id) continue;
     lock.rising = each.is_rising();
@@ -222,7 +222,7 @@ void note_undecided(const std::vector<HoldersPart*>& parts, admin::Listing& join
 
 // The next page goes on after such a lock.
 void note_cut_locks(admin::Holders& page) {
-  for (const admin::Lock& lock : page.locks) {
+  for (const admin::ShownLock& lock : page.locks) {
     if (lock.holders.size() < lock.holder_count) {
       page.note_incomplete(printable(lock.key) +
                            " has more holders than a page can list; ask for it by name");
@@ -232,15 +232,15 @@ void note_cut_locks(admin::Holders& page) {
 
 // Takes from the nodes in turn, so that a limit leaves out none of them. A former owner may still
 // list a lock.
-std::vector<admin::Lock*> joined_locks(const std::vector<HoldersPart*>& parts,
-                                       const SlotSources& sources) {
-  std::vector<admin::Lock*> locks;
+std::vector<admin::ShownLock*> joined_locks(const std::vector<HoldersPart*>& parts,
+                                            const SlotSources& sources) {
+  std::vector<admin::ShownLock*> locks;
   std::size_t longest = 0;
   for (const HoldersPart* part : parts) longest = std::max(longest, part->locks.size());
   for (std::size_t i = 0; i < longest; ++i) {
     for (HoldersPart* part : parts) {
       if (i >= part->locks.size()) continue;
-      admin::Lock& lock = part->locks[i];
+      admin::ShownLock& lock = part->locks[i];
       const HoldersPart* source = sources[slot_of_name(lock.namespace_id, lock.key)];
       if (source == nullptr || source == part) locks.push_back(&lock);
     }
@@ -280,7 +280,7 @@ AccessRules visible_to(const admin::Question& question) {
   return AccessRules(std::move(ranges));
 }
 
-admin::Claimant claimant_of(const ClientNames& names, const HoldOwner& owner) {
+admin::ListedClaimant claimant_of(const ClientNames& names, const HoldOwner& owner) {
   const ClientDescription who = ClientDescription::of(owner.description);
   return {.client_id = owner.client_id,
           .name = names.of(owner.client_id),
@@ -337,7 +337,7 @@ HoldersPart holders_part(const HoldsView& view, const admin::HoldersQuestion& qu
                    .undecided = look.undecided()};
   part.locks.reserve(entries.size());
   for (const LockLook::Entry* entry : entries) {
-    admin::Lock& lock = part.locks.emplace_back(lock_of(view, look, *entry, claims_max));
+    admin::ShownLock& lock = part.locks.emplace_back(lock_of(view, look, *entry, claims_max));
     if (entry->waiters != 0) add_forecast(contended, lock);
     if (waiting || filter.with_queues) lock.queue = queue_of(view, look, *entry, claims_max);
     part.truncated = part.truncated || lock.holders.size() < lock.holder_count ||
@@ -364,8 +364,8 @@ Result<admin::Holders> holders_answer(const HoldsView& view,
     if (each.ok()) parts.push_back(&each.answer.value());
   }
   const SlotSources sources = sources_of(parts);
-  std::vector<admin::Lock*> locks = joined_locks(parts, sources);
-  if (question.hottest) std::ranges::stable_sort(locks, std::greater(), &admin::Lock::waiters);
+  std::vector<admin::ShownLock*> locks = joined_locks(parts, sources);
+  if (question.hottest) std::ranges::stable_sort(locks, std::greater(), &admin::ShownLock::waiters);
   const std::size_t end = question.skips ? locks.size() : std::min(locks.size(), skip + limit);
   admin::Holders joined;
   joined.truncated = locks.size() > end || std::ranges::any_of(parts, &HoldersPart::truncated);

@@ -8,7 +8,7 @@ namespace driftlock {
 
 // One node's part of the answer.
 struct HoldersPart {
-  std::vector<admin::Lock> locks{};
+  std::vector<admin::ShownLock> locks{};
   std::vector<admin::Deadlock> deadlocks{};
   bool truncated = false;
   std::uint64_t next_skip = 0;  // see LockLook::next_page()
@@ -35,7 +35,7 @@ struct HoldersPart {
 // A holder as the lock table alone knows it.
 [[nodiscard]] HoldRecord record_of(const LockLook& look, const LockLook::Entry& entry,
                                    const LockLook::Holder& holder);
-[[nodiscard]] admin::Claimant claimant_of(const ClientNames& names, const HoldOwner& owner);
+[[nodiscard]] admin::ListedClaimant claimant_of(const ClientNames& names, const HoldOwner& owner);
 // The namespaces that a team's key may watch; all for an operator.
 [[nodiscard]] AccessRules visible_to(const admin::Question& question);
 

@@ -10,17 +10,18 @@
 namespace driftlock {
 namespace {
 
-std::vector<admin::Problem> list_problems(const NodeView& view, const Problems& problems,
-                                          bool has_names) {
-  std::vector<admin::Problem> listed;
+std::vector<admin::ListedProblem> list_problems(const NodeView& view, const Problems& problems,
+                                                bool has_names) {
+  std::vector<admin::ListedProblem> listed;
   for (const Problem& each : problems) {
     const bool stops_locks = each.weight != Problem::Weight::kWarning;
-    listed.push_back({.cause = each.cause,
-                      .level = stops_locks ? admin::Level::kError : admin::Level::kWarning,
-                      .stops_locks = stops_locks,
-                      .node = each.peer != 0 ? each.peer : view.node_id(),
-                      .text = each.text,
-                      .remedy = each.remedy});
+    listed.push_back(
+        {.cause = each.cause,
+         .level = stops_locks ? admin::ProblemLevel::kError : admin::ProblemLevel::kWarning,
+         .stops_locks = stops_locks,
+         .node = each.peer != 0 ? each.peer : view.node_id(),
+         .text = each.text,
+         .remedy = each.remedy});
     if (has_names) listed.back().details = each.details;
   }
   return listed;
@@ -29,19 +30,19 @@ std::vector<admin::Problem> list_problems(const NodeView& view, const Problems& 
 // Another node's problem does not stop this one. What both see, such as a silent third node, is
 // listed once.
 void add_peer_problems(const NodeAnswer<admin::NodeStatus>& peer,
-                       std::vector<admin::Problem>& problems) {
+                       std::vector<admin::ListedProblem>& problems) {
   if (!peer.ok()) return;
-  for (admin::Problem problem : peer.answer->problems) {
+  for (admin::ListedProblem problem : peer.answer->problems) {
     const bool is_common = problem.cause == "deadlock" || problem.cause == "former_leases" ||
                            problem.cause == "no_room" || problem.cause.starts_with("etcd");
-    const auto is_same = [&](const admin::Problem& known) {
+    const auto is_same = [&](const admin::ListedProblem& known) {
       return known.cause == problem.cause && (is_common || known.node == problem.node);
     };
     if (std::ranges::any_of(problems, is_same)) continue;
     if (problem.cause == "settings_differ") continue;  // this node compares itself with all
     problem.text =
         "node " + std::to_string(peer.node) + " (" + peer.name + ") says: " + problem.text;
-    problem.level = admin::Level::kWarning;
+    problem.level = admin::ProblemLevel::kWarning;
     problems.push_back(std::move(problem));
   }
 }
@@ -151,8 +152,9 @@ admin::NodeStatus status_answer(const NodeView& view, const admin::StatusQuestio
   return status;
 }
 
-std::vector<admin::Problem> problems_answer(const NodeView& view, const admin::Question& question) {
-  std::vector<admin::Problem> problems = list_problems(view, judge_health(view), false);
+std::vector<admin::ListedProblem> problems_answer(const NodeView& view,
+                                                  const admin::Question& question) {
+  std::vector<admin::ListedProblem> problems = list_problems(view, judge_health(view), false);
   if (!is_for_cluster(view.for_peers(), question)) return problems;
   for (const auto& each : ask_peers<admin::NodeStatus>(view.for_peers(), admin::StatusQuestion()))
     add_peer_problems(each, problems);

@@ -9,7 +9,7 @@ namespace driftlock {
                                               const admin::StatusQuestion& question,
                                               const std::string& metrics_url);
 // This node's problems and, if the question is for the cluster, those of its peers.
-[[nodiscard]] std::vector<admin::Problem> problems_answer(const NodeView& view,
-                                                          const admin::Question& question);
+[[nodiscard]] std::vector<admin::ListedProblem> problems_answer(const NodeView& view,
+                                                                const admin::Question& question);
 
 }  // namespace driftlock

@@ -108,8 +108,8 @@ HistoryPart history_part(const HoldsView& view, const admin::HistoryQuestion& qu
   return {view.history.select(query, held), view.history.select(for_waits(query), {}), is_loading};
 }
 
-admin::History history_answer(const HoldsView& view, const admin::HistoryQuestion& question) {
-  admin::History answer;
+admin::PastClaims history_answer(const HoldsView& view, const admin::HistoryQuestion& question) {
+  admin::PastClaims answer;
   answer.tai_offset_ns = view.clock.report().tai_offset_ns;
   const admin::HistoryQuestion asked = in_tai(question, answer.tai_offset_ns);
   std::vector<HoldExcerpt> excerpts;

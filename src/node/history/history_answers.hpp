@@ -18,8 +18,8 @@ struct HistoryPart {
   }
 };
 
-[[nodiscard]] admin::History history_answer(const HoldsView& view,
-                                            const admin::HistoryQuestion& question);
+[[nodiscard]] admin::PastClaims history_answer(const HoldsView& view,
+                                               const admin::HistoryQuestion& question);
 [[nodiscard]] HistoryPart history_part(const HoldsView& view,
                                        const admin::HistoryQuestion& question);
 

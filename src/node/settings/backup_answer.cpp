@@ -54,7 +54,7 @@ Status add_etcd(const NodeView& view, std::uint64_t map_version, Backup& backup)
   return done();
 }
 
-Status add_cluster(const NodeView& view, Backup& backup, admin::Backup& answer) {
+Status add_cluster(const NodeView& view, Backup& backup, admin::BackupText& answer) {
   if (const Status fit = check_in_touch(view.for_peers()); !fit.ok()) return fit.error();
   if (std::string trouble = view.spread.trouble(); !trouble.empty())
     return Error{std::move(trouble)};
@@ -101,10 +101,10 @@ BackupPart backup_part(const NodeView& view) {
           view.cluster.report().brings_kept};
 }
 
-Result<admin::Backup> backup_answer(const NodeView& view) {
+Result<admin::BackupText> backup_answer(const NodeView& view) {
   Backup backup;
   backup.made_unix_ns = unix_now_ns();
-  admin::Backup answer;
+  admin::BackupText answer;
   Status added =
       view.is_alone() ? add_single_node(view, backup) : add_cluster(view, backup, answer);
   backup.tokens_end = std::max<std::uint64_t>(view.tokens_end(), 1);

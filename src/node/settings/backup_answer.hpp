@@ -22,7 +22,7 @@ struct BackupPartQuestion : admin::Question {
   using Answer = BackupPart;
 };
 
-[[nodiscard]] Result<admin::Backup> backup_answer(const NodeView& view);
+[[nodiscard]] Result<admin::BackupText> backup_answer(const NodeView& view);
 [[nodiscard]] BackupPart backup_part(const NodeView& view);
 
 }  // namespace driftlock

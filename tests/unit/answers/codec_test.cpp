@@ -14,7 +14,7 @@ using nlohmann::json;
 
 Holders one_lock(const std::string& key) {
   Holders answer;
-  Lock& lock = answer.locks.emplace_back();
+  ShownLock& lock = answer.locks.emplace_back();
   lock.namespace_id = 7;
   lock.key = key;
   lock.holders.emplace_back().token = (std::uint64_t{1} << 62U) + 1;
@@ -53,7 +53,7 @@ TEST(CodecTest, AListSaysWhetherItIsComplete) {
   EXPECT_TRUE(is_complete(holders));
   holders.note_incomplete("node 2 is silent");
   EXPECT_FALSE(is_complete(holders));
-  History history;
+  PastClaims history;
   history.waits_truncated = true;
   EXPECT_FALSE(is_complete(history));
 }

@@ -13,7 +13,7 @@ using table::is_one_of;
 constexpr auto kNowhere = std::string_view::npos;
 
 // The fields of a line from some place on; those beyond its end are empty.
-struct Fields {
+struct LogFields {
   const table::Row& all;
   std::size_t first;
 
@@ -42,7 +42,7 @@ std::string_view after_colon(std::string_view word) {
   return word.substr(word.rfind(':') + 1);
 }
 
-LogLine offset_line(const char* format, const char* column, const Fields& fields, std::size_t at,
+LogLine offset_line(const char* format, const char* column, const LogFields& fields, std::size_t at,
                     double sign = 1.0) {
   LogLine line;
   line.format = format;
@@ -52,7 +52,7 @@ LogLine offset_line(const char* format, const char* column, const Fields& fields
   return line;
 }
 
-LogLine chrony_tracking(const Fields& fields) {
+LogLine chrony_tracking(const LogFields& fields) {
   LogLine line = offset_line("chrony tracking log", "Offset", fields, 6);
   line.reading.delay_ns = fields.number(11) * 1e9 / 2;
   // "Max. error" covers the time before the line, so it does not include the line's offset.
@@ -67,7 +67,7 @@ LogLine chrony_tracking(const Fields& fields) {
   return line;
 }
 
-std::optional<LogLine> chrony_source(const Fields& fields) {
+std::optional<LogLine> chrony_source(const LogFields& fields) {
   const auto is_leap = [&](std::size_t i) { return is_one_of(fields[i], {"N", "+", "-", "?"}); };
   if (fields.size() >= 16 && is_leap(3) && fields.is_exponential(11)) {
     LogLine line = offset_line("chrony measurements log", "Offset (negated)", fields, 11, -1.0);
@@ -91,7 +91,7 @@ std::optional<LogLine> chrony_source(const Fields& fields) {
   return std::nullopt;
 }
 
-std::optional<LogLine> parse_chrony(const Fields& fields) {
+std::optional<LogLine> parse_chrony(const LogFields& fields) {
   const std::string_view day = after_colon(fields[0]);
   if (fields.size() < 8 || day.size() != 10 || day[4] != '-') return std::nullopt;
   const auto date = table::parse_date({day.begin(), fields[1].end()}, {});
@@ -104,7 +104,7 @@ std::optional<LogLine> parse_chrony(const Fields& fields) {
   return line;
 }
 
-std::optional<LogLine> parse_ntpd(const Fields& fields) {
+std::optional<LogLine> parse_ntpd(const LogFields& fields) {
   if (fields.size() < 7 || fields.size() > 8 || fields[0].size() != 5) return std::nullopt;
   if (!(fields.number(0) > 40'000 && fields.number(1) <= table::kDay_s + 1)) return std::nullopt;
   LogLine line;
@@ -134,8 +134,8 @@ std::optional<LogLine> parse_ptpd(std::string_view text) {
   table::Row cells;
   table::split(text, text[mark], cells);
   if (cells.size() < 2) return std::nullopt;
-  const Fields fields{cells,
-                      table::is_number(cells[1]) ? 2U : 1U};  // Unix time may follow the date
+  const LogFields fields{cells,
+                         table::is_number(cells[1]) ? 2U : 1U};  // Unix time may follow the date
   const bool follows = fields[0] == "slv";
   if (follows ? fields[7] != "S"
               : !is_one_of(fields[0], {"lstn_init", "lstn_reset", "flt", "mst", "dsbl"}))
@@ -162,7 +162,7 @@ bool says_no_source(std::string_view message) {
                              [message](const char* each) { return message.starts_with(each); });
 }
 
-std::optional<LogLine> linuxptp_message(const Fields& fields) {
+std::optional<LogLine> linuxptp_message(const LogFields& fields) {
   LogLine line = offset_line("linuxptp log", "offset", fields, 1);
   const std::string_view message(fields[0].begin(), fields.all.back().end());
   line.is_for_all = says_no_source(message);
@@ -267,7 +267,7 @@ void unwrap_log_line(std::string& line) {
 std::optional<LogLine> parse_log_line(std::string_view line, const table::Row& fields) {
   if (fields.empty() || fields[0].starts_with('#')) return std::nullopt;
   for (std::size_t first = 0; first < fields.size(); ++first) {
-    const Fields rest{fields, first};
+    const LogFields rest{fields, first};
     if (auto found = parse_chrony(rest)) return found;
     if (first == 0 || fields[first - 1].ends_with(':')) {
       if (auto found = parse_ntpd(rest)) return found;
