@@ -55,10 +55,10 @@ def list_times(service: Any) -> dict[str, float]:
     client = service.client(term=30)
     held = [client.lock(f"job/{number}") for number in range(LOCKS)]
     times: dict[str, float] = {}
-    for words in 3 * [["holders", "--limit", LOCKS], ["--json", "holders", "--limit", LOCKS], ["list"]]:
+    for words in 3 * [["holders", "--limit", str(LOCKS)], ["--json", "holders", "--limit", str(LOCKS)], ["list"]]:
         began = time.monotonic()
         said = subprocess.run(service.command_line(1, *words), capture_output=True, check=True).stdout
-        name = " ".join(map(str, words)).partition(" --limit")[0]
+        name = " ".join(words).partition(" --limit")[0]
         times[name] = min(times.get(name, 1e9), time.monotonic() - began)
         assert said.count(b"job/") == len(held), (name, said.count(b"job/"))
     return times

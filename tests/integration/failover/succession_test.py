@@ -115,7 +115,8 @@ def case_preferred_leader_returns(service):
 def case_hung_leader_is_replaced_only_by_a_waiting_candidate(service):
     service.start()
     election, folder = Election(service), service.folder
-    check = f"echo $DRIFTLOCK_TOKEN >>{folder}/checks; [ ! -e {folder}/hangs ] || timeout 600 tail -f {folder}/checks; true"
+    hang = f"timeout 600 tail -f {folder}/checks"
+    check = f"echo $DRIFTLOCK_TOKEN >>{folder}/checks; [ ! -e {folder}/hangs ] || {hang}; true"
     election.stand("a", "--check", check)
     standby = election.stand("b")
     until("it is checked", (folder / "checks").exists)

@@ -180,8 +180,8 @@ def run(service: Service, disturbances) -> None:
             world.ask_while(disturb)
             world.ask_all()
         world.order(rng.choice(disturbances), ["take-back", "read", "--grace", "1m"], 0, key="read")
-        world.order(rng.choice(disturbances), ["-n", 7, "force-release", "--prefix", LONG[:30], "--yes", "--grace", "1m"],
-                    7, LONG)
+        world.order(rng.choice(disturbances),
+                    ["-n", 7, "force-release", "--prefix", LONG[:30], "--yes", "--grace", "1m"], 7, LONG)
         world.empty()
     print(f"{world.whole} answers were whole, and {world.partial} said that they were not")
     assert world.whole and world.partial

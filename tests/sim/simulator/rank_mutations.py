@@ -22,7 +22,8 @@ RANK_MUTATIONS = [
     ("candidate-unsettled", "a candidate that has just come deposes the leader", [
         (YIELDS, "settle_ns = ranks_.is_candidate(waiter)", "settle_ns = !MUTANT && ranks_.is_candidate(waiter)")]),
     ("yield-for-the-departed", "a holder is asked to yield for a wait that has ended", [
-        (YIELDS, "|| ranks_.arrival(asker.waiter) !=", "|| (MUTANT ? asker.arrival : ranks_.arrival(asker.waiter)) !=")]),
+        (YIELDS, "|| ranks_.arrival(asker.waiter) !=",
+         "|| (MUTANT ? asker.arrival : ranks_.arrival(asker.waiter)) !=")]),
     ("free-item-not-offered", "a released item is not given to the waiters of its pool", [
         (POOLS, "if (taker == kNil) return false;", "if (MUTANT || taker == kNil) return false;")]),
     ("last-taker", "an item goes to the last waiter that lists it", [
