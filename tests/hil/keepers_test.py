@@ -81,7 +81,7 @@ def start_keeper(guest, address):
 def doctor_agrees(guest):
     said = guest.run("driftlock doctor --only time_sync")
     wanted = ("nobody states", "would narrow") if guest.name in SILENT else ("bound rests on",)
-    return all(each in said for each in wanted) and "gets no error bound" not in said
+    return all(each in said for each in wanted) and ("gets no error bound" in said) == (guest.name == "ntpd-rs")
 
 
 def scenario(guest, wire):
