@@ -208,15 +208,15 @@ TWO_SOCKETS = """nodes=/sys/devices/system/node nic=/sys/bus/pci/devices/0000:af
 
 def check_two_sockets(host):
     """The NIC is at the second socket. A stand-in for /sys gives that socket's processors and huge pages."""
-    def machine(far=0, near=32, cpus="2 3"):
+    def machine(far=0, near=38, cpus="2 3"):
         host.before = ["unshare", "--mount", "sh", "-ec", TWO_SOCKETS.format(far=far, near=near, cpus=cpus), "sh"]
 
     host.configure('[port]\nkind = "dpdk"\ndevice = "0000:af:00.0"\naddress = "10.99.4.9"\nlcores = 2')
     machine()
-    host.finds("huge_pages", "good", "64 MiB free on the NIC's NUMA node 1")
+    host.finds("huge_pages", "good", "76 MiB free on the NIC's NUMA node 1")
     machine(far=16, near=16)
     mend = host.finds("huge_pages", "warning", "32 MiB free on the NIC's NUMA node 1")["mend"][-1]
-    assert mend == "echo 32 > /sys/devices/system/node/node1/hugepages/hugepages-2048kB/nr_hugepages", mend
+    assert mend == "echo 38 > /sys/devices/system/node/node1/hugepages/hugepages-2048kB/nr_hugepages", mend
     machine(cpus="4 5 6 12")
     assert "cpu = 5\\n" in host.finds("cpu", "warning", "is not set")["mend"][0]
     machine(cpus="1 3 5 7")
