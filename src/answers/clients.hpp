@@ -14,7 +14,7 @@ struct ClientForecast {
   double latest_s = 0.0;
   double confidence = 0.0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("resource", resource);
     f("used", used);
     f("limit", limit);
@@ -40,7 +40,7 @@ struct ShownFinding {
   std::string done{};
   std::optional<ClientForecast> forecast{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("text", text);
     f("session_id", session_id, kId);
     f("name", name);
@@ -61,7 +61,7 @@ struct Slowness {
   std::string where{};
   Nanoseconds by_ns = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("where", where);
     f("by_ns", by_ns);
   }
@@ -84,7 +84,7 @@ struct ListedClient {
   std::map<std::string, Nanoseconds> delays{};
   std::optional<Slowness> slow{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("client_id", client_id);
     f("name", name);
     f("sessions", sessions);
@@ -106,7 +106,7 @@ struct ListedClient {
 struct Clients : Listing {
   std::vector<ListedClient> clients{};  // suspects first, then the busiest
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Listing::fields(f);
     f("clients", clients);
   }
@@ -123,7 +123,7 @@ struct Action {
   std::uint64_t rehearsed = 0;
   std::map<std::string, std::uint64_t> outcomes{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("text", text);
     f("done", done);
     f("rehearsed", rehearsed);
@@ -136,7 +136,7 @@ struct Quarter {
   double expected = 0.0;
   std::uint64_t came_true = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("scored", scored);
     f("expected", expected);
     f("came_true", came_true);
@@ -152,7 +152,7 @@ struct Forecasts {
   std::uint64_t refuted = 0;
   std::uint64_t averted = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("expected", expected);
     f("quarters", quarters);
     f("within", within);
@@ -177,7 +177,7 @@ struct Prediction {
   double term_mean_s = 0.0;
   double proving_s = 0.0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("mode", mode);
     f("actions", actions);
     f("forecasts", forecasts);
@@ -201,7 +201,7 @@ struct PredictQuestion : Question {
 struct PredictionSet : Ordered {
   std::string mode{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("mode", mode);
   }
@@ -214,7 +214,7 @@ struct PredictOrder : Question {
 
   std::string mode{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("mode", mode);
   }
@@ -227,7 +227,7 @@ struct Spans {
   std::optional<Nanoseconds> p50_max_ns{};
   std::optional<Nanoseconds> p99_max_ns{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("count", count);
     f("mean_ns", mean_ns);
     f("p50_max_ns", p50_max_ns);
@@ -240,7 +240,7 @@ struct NamespaceSpans {
   Spans waited{};
   Spans held{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("of", of);
     f("waited", waited);
     f("held", held);
@@ -250,7 +250,7 @@ struct NamespaceSpans {
 struct Times : Listing {
   std::vector<NamespaceSpans> times{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Listing::fields(f);
     f("times", times);
   }

@@ -15,7 +15,7 @@ struct Evidence {
   std::string unasked{};
   std::string contradiction{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("assumed_error_ns", assumed_error_ns);
     f("keeper", keeper, kUnlessEmpty);
     f("stated", stated, kUnlessEmpty);
@@ -32,7 +32,7 @@ struct Reference {
   double offset_ns = 0.0;
   double path_delay_ns = 0.0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("name", name);
     f("protocol", protocol);
     f("steps_removed", steps_removed);
@@ -48,7 +48,7 @@ struct Source {
   std::optional<double> deviation_ns{};
   std::optional<double> frequency_error_ppb{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("name", name);
     f("role", role);
     f("offset_ns", offset_ns);
@@ -63,7 +63,7 @@ struct SourceChoice {
   std::optional<bool> serves{};
   std::optional<Nanoseconds> error_ns{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("name", name);
     f("trouble", trouble, kUnlessEmpty);
     f("serves", serves);
@@ -102,7 +102,7 @@ struct Clock {
   std::optional<Nanoseconds> holdover_left_ns{};
   std::optional<Nanoseconds> lost_half_width_ns{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("state", state);
     f("source", source);
     f("frequency_ppb", frequency_ppb);
@@ -155,7 +155,7 @@ struct PeerClock {
   std::uint64_t grandmaster = 0;
   std::optional<Nanoseconds> round_trip_ns{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("node", node);
     f("self", self);
     f("member", member);
@@ -189,7 +189,7 @@ struct Clocks {
   bool may_take_ownership = false;
   std::vector<PeerClock> clocks{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("stage", stage);
     f("reason", reason);
     f("guard_ns", guard_ns);
@@ -216,7 +216,7 @@ struct ClocksQuestion : Question {
 struct ClockRecording {
   std::string recording{};  // the turns that are in memory, in base64
 
-  void fields(Fields& f) { f("recording", recording); }
+  void fields(auto& f) { f("recording", recording); }
 };
 
 struct ClockRecordingQuestion : Question {
@@ -233,7 +233,7 @@ struct ClockFaults {
   std::optional<Nanoseconds> noise_ns{};
   std::optional<Nanoseconds> max_error_ns{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("unreadable", unreadable);
     f("unsynchronized", unsynchronized);
     f("offset_ns", offset_ns);
@@ -244,7 +244,7 @@ struct ClockFaults {
 };
 
 struct ClockFaultsSet : Ordered, ClockFaults {
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     ClockFaults::fields(f);
   }
@@ -254,7 +254,7 @@ struct RehearseOrder : Question, ClockFaults {
   static constexpr const QuestionRow& kRow = *find_question("rehearse");
   using Answer = ClockFaultsSet;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     ClockFaults::fields(f);
   }

@@ -17,7 +17,7 @@ struct ListedNode {
   Nanoseconds lease_end_ns = 0;
   Nanoseconds horizon_ns = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("node", node);
     f("name", name);
     f("address", address);
@@ -35,7 +35,7 @@ struct StoppedMember {
   std::uint16_t node = 0;
   std::string peer_address{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("node", node);
     f("peer_address", peer_address);
   }
@@ -49,7 +49,7 @@ struct SlotRange {
   std::uint16_t shard = 0;
   std::uint32_t epoch = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("first", first);
     f("last", last);
     f("node", node);
@@ -80,7 +80,7 @@ struct Cluster {
   std::optional<Nanoseconds> longest_silence_ns{};  // of any peer, if the cluster is settled
   std::optional<Nanoseconds> serve_until_ns{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("self", self);
     f("serving", serving);
     f("drained", drained);
@@ -112,7 +112,7 @@ struct ClusterQuestion : Question {
 struct Owner : ListedNode {
   std::uint16_t slot = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     ListedNode::fields(f);
     f("slot", slot);
   }
@@ -125,7 +125,7 @@ struct WhereQuestion : Question {
   std::uint16_t namespace_id = 0;
   std::string key{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("namespace", namespace_id);
     f("key", key, kBytes);
@@ -135,7 +135,7 @@ struct WhereQuestion : Question {
 struct Busiest : Listing {
   std::vector<Wait> locks{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Listing::fields(f);
     f("locks", locks);
   }
@@ -150,7 +150,7 @@ struct Draining : Ordered {
   bool draining = false;
   std::uint16_t node = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("draining", draining);
     f("node", node);
@@ -163,7 +163,7 @@ struct DrainOrder : Question {
 
   std::optional<std::int64_t> node{};  // absent: the one that is asked
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("node", node);
   }
@@ -177,7 +177,7 @@ struct Moving : Ordered {
   std::int64_t moving = 0;  // slots
   std::int64_t to = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("moving", moving);
     f("to", to);
@@ -192,7 +192,7 @@ struct MoveSlotsOrder : Question {
   std::optional<std::int64_t> last{};
   std::int64_t node = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("first", first);
     f("last", last);
@@ -205,7 +205,7 @@ struct Removing : Ordered {
   bool etcd_keeps_member = false;
   std::string incomplete{};  // the nodes that have not heard of it
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("removing", removing);
     f("etcd_keeps_member", etcd_keeps_member, kUnlessEmpty);
@@ -219,7 +219,7 @@ struct RemoveOrder : Question {
 
   std::int64_t node = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("node", node);
   }
@@ -233,7 +233,7 @@ struct Rotation : Ordered {
   std::size_t slots_with_old_tickets = 0;
   bool slots_move = false;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("serial", serial);
     f("stage", stage);
@@ -250,7 +250,7 @@ struct RotateOrder : Question {
 
   std::optional<std::uint64_t> serial{};  // of the last answer; absent at first
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("serial", serial);
   }
@@ -265,7 +265,7 @@ struct NodeFiles : Ordered {
   std::string settings{};
   std::string etcd_authority{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("options", options);
     f("keys_file", keys_file);
@@ -282,7 +282,7 @@ struct NodeFilesOrder : Question {
 
   std::string new_node{};  // for the audit log
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("for", new_node);
   }

@@ -3,7 +3,7 @@
 //
 //   struct Wait {
 //     std::uint64_t session_id = 0;
-//     void fields(Fields& f) { f("session_id", session_id, kId); }
+//     void fields(auto& f) { f("session_id", session_id, kId); }
 //   };
 //
 // A member is a bool, a number, a string, an enumeration with words_of(), such a struct, or a

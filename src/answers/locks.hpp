@@ -15,7 +15,7 @@ struct Search : Question {
   std::int64_t limit = 100;
   std::size_t skip = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("client", client, kUnlessEmpty);
     f("client_id", client_id);
@@ -30,7 +30,7 @@ struct LockSearch : Search {
   std::string key{};
   std::optional<std::uint16_t> namespace_id{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Search::fields(f);
     f("key", key, kUnlessEmpty | kBytes);
     f("namespace", namespace_id);
@@ -50,7 +50,7 @@ struct ListedClaimant {
   std::string who{};  // the last four in one phrase
   std::uint8_t priority = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("client_id", client_id);
     f("name", name);
     f("session_id", session_id, kId);
@@ -84,7 +84,7 @@ struct Holder : ListedClaimant {
   [[nodiscard]] bool is_only_kept() const {
     return kept_until_ns != 0 && kept_until_ns == lease_end_ns;
   }
-  void fields(Fields& f) {
+  void fields(auto& f) {
     ListedClaimant::fields(f);
     f("token", token, kId);
     f("lease_end_ns", lease_end_ns);
@@ -100,7 +100,7 @@ struct Holder : ListedClaimant {
 struct Waiter : ListedClaimant {
   std::int64_t waited_ms = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     ListedClaimant::fields(f);
     f("waited_ms", waited_ms);
   }
@@ -118,7 +118,7 @@ struct ShownLock : NamedLock {
   std::optional<bool> rising{};
   Nanoseconds expected_wait_ns = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     NamedLock::fields(f);
     f("mode", mode);
     f("lcore", lcore);
@@ -141,7 +141,7 @@ struct Wait : NamedLock {
   std::uint16_t node = 0;
   std::uint32_t waiters = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     NamedLock::fields(f);
     f("session_id", session_id, kId);
     f("waits_for", waits_for, kId);
@@ -159,7 +159,7 @@ struct Holders : Listing {
   std::optional<std::vector<Deadlock>> deadlocks{};
   std::optional<PagePlaces> skips{};  // for the next page
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Listing::fields(f);
     f("locks", locks);
     f("deadlocks", deadlocks);
@@ -177,7 +177,7 @@ struct HoldersQuestion : LockSearch {
   bool queues = false;
   std::optional<PagePlaces> skips{};  // asks for a page; the limit is then for each node
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     LockSearch::fields(f);
     f("prefix", prefix, kUnlessEmpty | kBytes);
     f("waiting", waiting, kUnlessEmpty);
@@ -192,7 +192,7 @@ struct TimeSpan {
   std::optional<Nanoseconds> earliest_ns{};
   std::optional<Nanoseconds> latest_ns{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("earliest_ns", earliest_ns);
     f("latest_ns", latest_ns);
   }
@@ -215,7 +215,7 @@ struct PastClaim : ListedClaimant, NamedLock {
   bool may_be_older = false;
   std::vector<std::uint16_t> nodes{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     ListedClaimant::fields(f);
     NamedLock::fields(f);
     f("mode", mode);
@@ -240,7 +240,7 @@ struct Gap : TimeSpan {
   std::uint16_t node = 0;
   std::string text{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     TimeSpan::fields(f);
     f("cause", cause);
     f("node", node);
@@ -256,7 +256,7 @@ struct PastClaims : Listing {
   bool waits_truncated = false;
   bool loading = false;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Listing::fields(f, waits_truncated);
     f("holds", holds);
     f("failed_waits", failed_waits, kMayLack);
@@ -276,7 +276,7 @@ struct HistoryQuestion : LockSearch {
   std::optional<std::int64_t> from_unix_ms{};
   std::optional<std::int64_t> to_unix_ms{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     LockSearch::fields(f);
     f("from_ns", from_ns);
     f("to_ns", to_ns);
@@ -290,7 +290,7 @@ struct HoldOrder : Question {
   std::string key{};
   std::uint64_t token = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("namespace", namespace_id);
     f("key", key, kBytes);
@@ -302,7 +302,7 @@ struct HoldOrder : Question {
 struct Released : Ordered {
   std::uint32_t released = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("released", released);
   }
@@ -315,7 +315,7 @@ struct ForceReleaseOrder : HoldOrder {
 
   bool awaits_store = true;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     HoldOrder::fields(f);
     f("awaits_store", awaits_store);
   }
@@ -324,7 +324,7 @@ struct ForceReleaseOrder : HoldOrder {
 struct Begun : Ordered {
   bool begun = true;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("begun", begun);
   }
@@ -337,7 +337,7 @@ struct TakeBackOrder : HoldOrder {
 
   std::int64_t grace_ms = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     HoldOrder::fields(f);
     f("grace_ms", grace_ms);
   }
@@ -350,7 +350,7 @@ struct ChooseNextOrder : HoldOrder {
 
   std::uint64_t session_id = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     HoldOrder::fields(f);
     f("session_id", session_id);
   }

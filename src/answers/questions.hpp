@@ -83,7 +83,7 @@ struct Question {
   bool has_unknown_field = false;  // as it was read
 
   [[nodiscard]] bool is_for_cluster() const { return scope == kWholeCluster; }
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("command", command);
     f("action", action, kUnlessEmpty);
     f("scope", scope, kUnlessEmpty);
@@ -105,7 +105,7 @@ struct Ordered {
   std::string done_at{};  // the service, in words
   std::string warning{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("done_at", done_at, kUnlessEmpty);
     f("warning", warning, kUnlessEmpty);
   }
@@ -132,7 +132,7 @@ struct InNamespace {
   std::uint16_t namespace_id = 0;
   std::string namespace_name{};  // a node adds it when it writes the answer
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("namespace", namespace_id, kNamespace);
     f("namespace_name", namespace_name, kUnlessEmpty);
   }
@@ -141,7 +141,7 @@ struct InNamespace {
 struct NamedLock : InNamespace {
   std::string key{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     InNamespace::fields(f);
     f("key", key, kBytes);
     if (const std::optional<ItemKey> parts = ItemKey::parse(key)) {

@@ -16,7 +16,7 @@ struct RefusedQuestion {
   std::optional<std::string> error;
   std::string reason;  // a later release may have other words
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("error", error);
     f("reason", reason, kMayLack);
   }

@@ -21,7 +21,7 @@ struct ListedProblem {
   std::string remedy{};
   std::vector<std::string> details{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("cause", cause);
     f("level", level);
     f("stops_locks", stops_locks);
@@ -38,7 +38,7 @@ struct Totals {
   std::uint64_t refusals = 0;
   std::uint64_t rejected = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("grants", grants);
     f("releases", releases);
     f("refusals", refusals);
@@ -53,7 +53,7 @@ struct JudgedClients {
   std::map<std::string, std::uint64_t> causes{};  // the suspects by cause
   bool self_suspect = false;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("profiles", profiles);
     f("warming", warming);
     f("suspects", suspects);
@@ -95,7 +95,7 @@ struct MemberStatus : Figures {
   std::size_t slots = 0;
   std::string unknown{};  // why it has no figures
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("node", node);
     f("name", name);
     f("slots", slots);
@@ -110,7 +110,7 @@ struct Port {
   std::string address{};
   std::string stamp_source{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("kind", kind);
     f("device", device);
     f("address", address);
@@ -125,7 +125,7 @@ struct LcoreFigures {
   std::uint64_t waiters = 0;
   std::uint64_t datagrams = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("address", address);
     f("sessions", sessions);
     f("locks", locks);
@@ -140,7 +140,7 @@ struct Quota {
   std::uint64_t each = 0;  // at each lcore
   std::uint64_t total = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("of", of);
     f("quota", quota);
     f("each", each);
@@ -154,7 +154,7 @@ struct EarlyGrantCounts {
   std::uint64_t used = 0;
   std::uint64_t recalled = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("out", out);
     f("made", made);
     f("used", used);
@@ -176,7 +176,7 @@ struct Contention {
   std::uint64_t wait_mean_us = 0;
   std::uint64_t wait_forecast_error_mean_us = 0;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("acting", acting);
     f("advances", advances);
     f("advances_made", advances_made);
@@ -210,7 +210,7 @@ struct NodeStatus : Figures {
   std::vector<MemberStatus> nodes{};
   std::vector<Deadlock> deadlocks{};  // the command adds them
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Figures::fields(f);
     f("node", node);
     f("cluster_name", cluster_name, kUnlessEmpty);
@@ -237,7 +237,7 @@ struct StatusQuestion : Question {
 
   bool names = true;  // of locks, clients and namespaces
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("names", names);
   }
@@ -255,7 +255,7 @@ struct Page {
   std::string content_type{};
   std::string body{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("status", status);
     f("content_type", content_type);
     f("body", body);
@@ -270,7 +270,7 @@ struct PageQuestion : Question {
   std::string path = "/";
   std::map<std::string, std::string> parameters{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("path", path);
     f("parameters", parameters);
@@ -280,7 +280,7 @@ struct PageQuestion : Question {
 struct LogLevelSet : Ordered {
   std::string level{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("level", level);
   }
@@ -292,7 +292,7 @@ struct LogLevelOrder : Question {
 
   std::string level{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("level", level);
   }

@@ -11,7 +11,7 @@ struct LateNode {
   std::uint16_t node = 0;
   std::string why{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("node", node);
     f("why", why);
   }
@@ -23,7 +23,7 @@ struct Spread : Ordered {
   std::optional<std::vector<LateNode>> not_yet_at{};
   std::optional<bool> in_etcd{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("in_effect_at", in_effect_at, kUnlessEmpty);
     f("not_yet_at", not_yet_at);
@@ -40,7 +40,7 @@ struct Key {
   bool encrypt = false;
   Assignments rights{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     f("id", id);
     f("name", name);
     f("source", source);
@@ -54,7 +54,7 @@ struct Key {
 struct Keys : Listing {
   std::vector<Key> keys{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Listing::fields(f);
     f("keys", keys);
   }
@@ -69,7 +69,7 @@ struct KeyChanged : Key, Spread {
   std::string key{};  // the secret of a new key
   std::optional<std::string> service{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Key::fields(f);
     Spread::fields(f);
     f("key", key, kUnlessEmpty);
@@ -84,7 +84,7 @@ struct KeyOrder : Question {
   Assignments rights{};
   bool encrypt = true;
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("name", name);
     f("rights", rights);
@@ -114,7 +114,7 @@ struct KeysReloaded : Ordered {
   std::uint64_t sessions_in_clear = 0;
   std::vector<std::string> edited_options{};  // they wait for the next start
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("reloaded", reloaded);
     f("removed_ids", removed_ids, kMayLack);
@@ -135,7 +135,7 @@ struct ReloadKeysOrder : Question {
 struct Namespace : InNamespace {
   Assignments rules{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     InNamespace::fields(f);
     f("rules", rules);
   }
@@ -144,7 +144,7 @@ struct Namespace : InNamespace {
 struct Namespaces : Listing {
   std::vector<Namespace> namespaces{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Listing::fields(f);
     f("namespaces", namespaces);
   }
@@ -156,7 +156,7 @@ struct NamespacesQuestion : Question {
 };
 
 struct NamespaceChanged : Namespace, Spread {
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Namespace::fields(f);
     Spread::fields(f);
   }
@@ -169,7 +169,7 @@ struct NamespaceOrder : Question {
   std::string name{};  // or its number
   Assignments rules{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("name", name);
     f("rules", rules);
@@ -183,7 +183,7 @@ struct BackupText : Ordered {
   std::vector<std::uint16_t> nodes{};
   std::vector<std::uint16_t> without_configuration{};
 
-  void fields(Fields& f) {
+  void fields(auto& f) {
     Ordered::fields(f);
     f("backup", backup);
     f("keys", keys);

@@ -23,7 +23,7 @@ Pools::ListId Pools::list_for(const LockKey& pool, const ItemList& items) {
   const std::span bytes(reinterpret_cast<const std::uint8_t*>(items.bytes().data()),
                         items.bytes().size());
   const std::uint64_t digest = LockTable::hash_under(ledger_.locks.hash(pool), {0, bytes});
-  for (ListId id = 0; id < lists_.size(); ++id) {
+  for (ListId id = 0; id < static_cast<ListId>(lists_.size()); ++id) {
     if (lists_[id].digest == digest && lists_[id].namespace_id == pool.namespace_id &&
         texts_[id].pool.view() == as_text(pool.key) && texts_[id].items.view() == items.bytes())
       return id;
@@ -161,7 +161,7 @@ void Pools::unsettle(std::uint32_t pool) {
 
 void Pools::serve(std::uint32_t pool, const ClockReading& now) {
   std::uint32_t items_left = kItemsPerTurn;
-  for (ListId id = 0; id < lists_.size(); ++id) {
+  for (ListId id = 0; id < static_cast<ListId>(lists_.size()); ++id) {
     for (List& list = lists_[id]; list.pool == pool && list.is_unsettled;) {
       FreeItem found = items_left == 0 ? FreeItem{wire::Status::kMoving} : find_free(id, now);
       list.is_unsettled = found.status != wire::Status::kBusy;

@@ -19,8 +19,8 @@ class WaitingCrowd {
   explicit WaitingCrowd(std::uint32_t items)
       : sequences_(kWaiters + kItems),
         engine_(options(), keyring_, std::pmr::new_delete_resource()) {
-    std::vector<std::string> names;
-    for (std::uint32_t i = 0; i < items; ++i) names.push_back(std::to_string(i));
+    std::vector<std::string> names(items);
+    for (std::uint32_t i = 0; i < items; ++i) names[i] = std::to_string(i);
     if (items != 0) list_ = ItemList::encode(kName, names).value();
     context_.now = context_.received = {Interval::around(1'700'000'000 * kSecond, kMillisecond), 0,
                                         ClockState::kSync, 0, 0};

@@ -23,8 +23,8 @@ Status open_for(const Settings& settings, const admin::QuestionRow& row, const s
       settings.server_origin != Origin::kDefault)
     way.admin = std::string(kRemoteAdmin) + settings.server;
   if (Status opened = link.open(way); !opened.ok() || !row.is_order()) return opened;
-  const Status same = check_same_service(settings, link);
-  if (same.ok()) return done();
+  Status same = check_same_service(settings, link);
+  if (same.ok() || same.error().code == ErrorCode::kNoAnswer) return same;
   return Error{"nothing was changed: " + same.error().message, ErrorCode::kWrongTarget};
 }
 

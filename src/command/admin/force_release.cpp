@@ -30,7 +30,7 @@ struct ListedHold : admin::NamedLock {
   bool only_kept = false;
   bool stopped = false;  // its holder has stopped, and it does not stay kept
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     admin::NamedLock::fields(f);
     f("token", token, admin::kId);
     f("held_by", held_by);
@@ -43,7 +43,7 @@ struct HoldsReleased : admin::Ordered, admin::Listing {
   std::vector<ListedHold> holds{};
   std::size_t released = 0;
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     admin::Ordered::fields(f);
     admin::Listing::fields(f);
     f("holds", holds);
@@ -108,7 +108,11 @@ int stop_holders(const ForceReleaseSettings& settings, HoldsReleased& result,
     ListedHold& oldest = *ordered.front();
     ordered.pop_front();
     const TakenBack taken = take_back(settings, lock_of(oldest), settings.grace_ns, report);
-    oldest.stopped = taken.kept.empty();
+    oldest.stopped = taken.exit_code == kExitOk && taken.kept.empty();
+    if (taken.exit_code != kExitOk) {
+      const auto left = std::ranges::count(result.holds, false, &ListedHold::stopped);
+      report.note(formatted("{} of {} holds may be left", left, result.holds.size()));
+    }
     return taken.exit_code;
   };
   for (ListedHold& hold : result.holds) {
@@ -125,6 +129,10 @@ int stop_holders(const ForceReleaseSettings& settings, HoldsReleased& result,
     if (!may_go_on_after(begun)) return report.fail(begun.error());
     if (begun.ok()) result.done_at = begun->done_at;
     ordered.push_back(&hold);
+    // Waiting outlasts an outage of the node, or ends the command.
+    if (const int code = fails_with(begun, ErrorCode::kNoAnswer) ? await_oldest() : kExitOk;
+        code != kExitOk)
+      return code;
   }
   while (!ordered.empty()) {
     if (const int code = await_oldest(); code != kExitOk) return code;

@@ -21,10 +21,10 @@ void add_grace_option(CommandSyntax& line, Nanoseconds& grace_ns);
                                                    const HeldLockName& lock, std::uint64_t token,
                                                    Nanoseconds grace_ns);
 
-// Whether the order has begun, or may be given again once the hold has settled.
+// Whether the order has begun, or may be given again once the hold has settled or its node is back.
 [[nodiscard]] inline bool may_go_on_after(const Result<admin::Begun>& begun) {
   return begun.ok() || fails_with(begun, ErrorCode::kNotHeld) ||
-         fails_with(begun, ErrorCode::kUnknown);
+         fails_with(begun, ErrorCode::kUnknown) || fails_with(begun, ErrorCode::kNoAnswer);
 }
 
 // The result of either command for one lock.
@@ -36,7 +36,7 @@ struct LockReleased : admin::Ordered {
   std::vector<std::string> tokens_text{};
   std::string successor{};
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     admin::Ordered::fields(f);
     f("released", released);
     f("namespace", namespace_id);

@@ -44,7 +44,7 @@ struct Look {
 struct BusyClient : admin::ListedClient {
   std::uint64_t per_second = 0;
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     admin::ListedClient::fields(f);
     f("per_second", per_second);
   }
@@ -56,7 +56,7 @@ struct Sample : admin::Holders {
   admin::Totals per_second{};
   std::vector<BusyClient> clients{};
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     admin::Holders::fields(f);
     f("status", status);
     f("per_second", per_second);

@@ -209,16 +209,19 @@ Result<std::string> answer_other_node(const Inquiry& inquiry) {
   return Error{"its answer is longer than 16 MiB: lower the limit", ErrorCode::kTooMany};
 }
 
+struct QuestionHead : admin::Question {
+  std::optional<admin::AnyScalar> mode;  // `predict` with a mode sets it
+
+  void fields(auto& f) {
+    Question::fields(f);
+    f("mode", mode);
+  }
+};
+
 }  // namespace
 
 Result<const admin::QuestionRow*> find_question_row(const std::string& line) {
-  struct Head : admin::Question {
-    std::optional<admin::AnyScalar> mode;  // `predict` with a mode sets it
-    void fields(admin::Fields& f) {
-      Question::fields(f);
-      f("mode", mode);
-    }
-  } head;
+  QuestionHead head;
   if (!admin::read_question(line, Encoding::kJson, admin::value_of(head)).ok() ||
       head.command.empty()) {
     return Error{"ask with one JSON object a line, such as {\"command\": \"status\"}",

@@ -16,7 +16,7 @@ struct HoldersPart {
   bool serving = false;
   std::size_t undecided = 0;  // see LockLook::undecided()
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     f("locks", locks);
     f("deadlocks", deadlocks);
     f("truncated", truncated);

@@ -18,7 +18,7 @@ struct SpanCounts {
 
   void add(const SpanHistogram& histogram);
   void add(const SpanCounts& other);
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     f("buckets", buckets);
     f("sum_ns", sum_ns);
   }
@@ -28,7 +28,7 @@ struct LockTimes {
   SpanCounts waited;
   SpanCounts held;
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     f("waited", waited);
     f("held", held);
   }
@@ -37,7 +37,7 @@ struct LockTimes {
 struct TimesPart {
   std::map<std::string, LockTimes> buckets;
 
-  void fields(admin::Fields& f) { f("buckets", buckets); }
+  void fields(auto& f) { f("buckets", buckets); }
 };
 
 // By the namespace's name, or its number if it has no name. "(others)" has the namespaces for which

@@ -11,7 +11,7 @@ struct HistoryPart {
   std::string waits{};     // likewise, those that have failed
   bool loading = false;
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     f("excerpts", excerpts);
     f("waits", waits, admin::kMayLack);
     f("loading", loading);

@@ -11,7 +11,7 @@ struct BackupPart {
   std::string sealed{};      // the node's configuration
   bool brings_kept = false;  // it has kept locks that etcd lacks
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     f("sealed", sealed);
     f("brings_kept", brings_kept);
   }

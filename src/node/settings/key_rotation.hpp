@@ -14,7 +14,7 @@ struct RotationPart {
   int on_record = 0;  // the stage that the records of all nodes show
   std::string public_key{};
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     f("serial", serial);
     f("stage", stage);
     f("old_epoch", old_epoch, admin::kMayLack);
@@ -33,7 +33,7 @@ struct RotationStep : admin::Question {
   std::optional<int> stage{};        // to be reached
   std::uint32_t epoch = 0;
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("serial", serial);
     f("box", box);

@@ -28,7 +28,7 @@ struct SettingsPart {
   std::optional<std::string> sealed{};
   std::optional<bool> has{};
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     f("sealed", sealed);
     f("has", has);
   }
@@ -42,7 +42,7 @@ struct SettingsQuestion : admin::Question {
   std::optional<std::string> name{};
   std::uint64_t version = 0;
 
-  void fields(admin::Fields& f) {
+  void fields(auto& f) {
     Question::fields(f);
     f("name", name);
     f("version", version, admin::kUnlessEmpty);  // PeerDesk::bears_replay() knows the bytes

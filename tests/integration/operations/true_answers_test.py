@@ -125,7 +125,7 @@ class World:
     def sessions(self):
         limit = self.rng.choice([2, 100])
         answer = self.ask("clients", limit=limit)
-        assert len(answer["sessions"]) <= limit
+        assert len(answer["clients"]) <= limit
         return answer["complete"] == (limit == 100)
 
     def ask_while(self, disturb):
@@ -158,7 +158,8 @@ class World:
                     lock.release()
             time.sleep(0.01)
         thread.join()
-        assert order.wait() == 0 and not locks, (order.output, len(locks))
+        # 3: the node was down when the command wanted to hear that the releases are stored.
+        assert order.wait() in (0, 3) and not locks, (order.output, len(locks))
         until("all others are left", self.pages)
 
     def empty(self):

@@ -28,8 +28,8 @@ TEST(ItemList, GivesBackEachItemOnceInItsOrder) {
 }
 
 TEST(ItemList, NumberedItemsTakeNoRoom) {
-  std::vector<std::string> items;
-  for (std::size_t i = 0; i < wire::kItemsMax; ++i) items.push_back(std::format("shard-{}", i));
+  std::vector<std::string> items(wire::kItemsMax);
+  for (std::size_t i = 0; i < wire::kItemsMax; ++i) items[i] = std::format("shard-{}", i);
   EXPECT_EQ(ItemList::encode("pool", items).value().size(), 10U);
   items.emplace_back("one more");
   EXPECT_TRUE(ItemList::encode("pool", items).error().contains("4096"));
@@ -40,8 +40,8 @@ TEST(ItemList, RefusesWhatNoKeyOrRequestHolds) {
        {std::string(), std::string("a,b"), std::string("a\0", 2), std::string(55, 'x')})
     EXPECT_FALSE(ItemList::encode("pool", {item})) << item;
   EXPECT_TRUE(ItemList::encode("pool", {std::string(54, 'x')}));
-  std::vector<std::string> unnumbered;
-  for (int i = 0; i < 200; ++i) unnumbered.push_back(std::format("{}-x", i));
+  std::vector<std::string> unnumbered(200);
+  for (int i = 0; i < 200; ++i) unnumbered[i] = std::format("{}-x", i);
   EXPECT_TRUE(ItemList::encode("pool", unnumbered).error().contains("1044 bytes"));
   for (const std::string_view bytes : {std::string_view(), {"\5\0\0ab", 5}, {"\1\377\3770", 4}})
     EXPECT_FALSE(ItemList::check(bytes, 4));
