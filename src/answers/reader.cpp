@@ -46,7 +46,9 @@ class Binder final : public Fields {
     if (skipped_ != 0) return true;
     name_ = name;
     Frame& frame = frames_.back();
-    if (refusal_ != nullptr && frames_.size() == 1 && (name == "error" || name == "reason")) {
+    // A refusal's reason follows its error. An answer may have a `reason` of its own.
+    if (refusal_ != nullptr && frames_.size() == 1 &&
+        (name == "error" || (name == "reason" && refusal_->error))) {
       next_ = name == "error" ? value_of(refusal_->error) : value_of(refusal_->reason);
     } else if (frame.value.shape->kind == Shape::Kind::kMap) {
       next_ = frame.value.shape->add(frame.value.place, name);

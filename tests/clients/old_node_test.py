@@ -67,7 +67,7 @@ def case_no_priority_is_sent_to_an_old_node(service) -> None:
             line = service.command_line(1, "run", "job", *words, "--", "true")
             line[line.index("--server") + 1] = path.address
             refused = service.spawn(line)
-            assert refused.wait() == 125 and "too old" in refused.output, refused.output
+            assert refused.wait() == 125 and "newer node" in refused.output, refused.output
         client = service.client(path.address, pure_python=True)
         with unittest.TestCase().assertRaisesRegex(driftlock.Refused, "too old"):
             client.lock("job", priority=1, wait=60)

@@ -47,7 +47,7 @@ EngineOptions sized(std::uint32_t sessions, std::uint32_t slots, std::uint32_t l
   options.sessions = {.sessions_max = sessions, .slots_per_session = slots};
   options.locks = {.locks_max = locks, .claims_max = kFew, .long_keys_max = kFew, .hash_seed = 7};
   // These tables have limits of their own, and cost nothing for each session or lock.
-  options.kept_max = options.take_backs_max = 0;
+  options.kept_max = options.take_backs_max = options.item_lists_max = 0;
   return options;
 }
 

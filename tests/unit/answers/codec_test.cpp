@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "src/answers/clock.hpp"
 #include "src/answers/locks.hpp"
 
 namespace driftlock::admin {
@@ -82,6 +83,13 @@ TEST(CodecTest, AnErrorKeepsItsCodeWhateverItsText) {
     EXPECT_EQ(read.error().code, ErrorCode::kNotHeld);
     EXPECT_EQ(read.error().message, "denied");
   }
+}
+
+TEST(CodecTest, AnAnswerMayHaveAReasonOfItsOwn) {
+  const Clocks clocks{.reason = "intervals"};
+  const auto read = read_answer<Clocks>(write_json(value_of(clocks)), Encoding::kJson);
+  ASSERT_TRUE(read.ok());
+  EXPECT_EQ(read->reason, "intervals");
 }
 
 TEST(CodecTest, AQuestionNamesItsRow) {
