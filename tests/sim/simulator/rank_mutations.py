@@ -24,6 +24,9 @@ RANK_MUTATIONS = [
     ("yield-for-the-departed", "a holder is asked to yield for a wait that has ended", [
         (YIELDS, "|| ranks_.arrival(asker.waiter) !=",
          "|| (MUTANT ? asker.arrival : ranks_.arrival(asker.waiter)) !=")]),
+    ("yield-unasked", "a holder is asked to yield for a wait that has not asked for that", [
+        ("src/lock/ops/acquire.cpp", "(asked.request.flags & wire::kAsksYield) != 0 &&",
+         "(MUTANT || (asked.request.flags & wire::kAsksYield) != 0) &&")]),
     ("free-item-not-offered", "a released item is not given to the waiters of its pool", [
         (POOLS, "if (taker == kNil) return false;", "if (MUTANT || taker == kNil) return false;")]),
     ("last-taker", "an item goes to the last waiter that lists it", [
