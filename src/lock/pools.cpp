@@ -131,24 +131,27 @@ std::uint32_t Pools::first_taker(std::uint32_t pool, const ItemKey& key, ItemAns
 
 bool Pools::offer(std::uint32_t lock, const ClockReading& now) {
   LockTable& locks = ledger_.locks;
-  const std::uint32_t pool = ledger_.pool_of(lock);
-  if (pool == kNil) return false;
+  const KeyText key = ledger_.key_of(lock);
+  const std::optional<ItemKey> parts = ItemKey::parse(key.view());
+  if (!parts) return false;
+  const LockKey pool_name{locks.namespace_of(lock), key.bytes().first(parts->pool.size())};
+  const std::uint32_t pool = locks.find(locks.hash(pool_name), pool_name);
+  if (pool == kNil || !ledger_.is_pool(pool) || !locks.has_waiters(pool)) return false;
   if (locks.lock(lock).permits_max != kRwPermits ||
       authority_.ownership.may_grant(now, lock) != wire::Status::kOk) {
     unsettle(pool);
     return false;
   }
-  const KeyText key = ledger_.key_of(lock);
   ItemAnswer item{};
-  const std::uint32_t taker = first_taker(pool, *ItemKey::parse(key.view()), item);
+  const std::uint32_t taker = first_taker(pool, *parts, item);
   if (taker == kNil) return false;
   ranks_.note_turn(taker);
   leave_list(taker);
   begin_wait(taker, {.item = item});
   locks.move_to_lock(taker, lock);
   // The grant waits until the roster lists this lock.
-  static_cast<void>(authority_.leases.covers(locks.claim(taker).session, locks.hash_of(lock),
-                                             {locks.namespace_of(lock), key.bytes()}));
+  const LockKey name{pool_name.namespace_id, key.bytes()};
+  static_cast<void>(authority_.leases.covers(locks.claim(taker).session, locks.hash(name), name));
   ledger_.vacancies.add(lock);
   ledger_.forget_if_idle(pool);
   return true;

@@ -1,8 +1,8 @@
 #include "src/wire/pools.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <format>
+#include <ranges>
 #include <utility>
 
 #include "src/wire/slots.hpp"
@@ -12,36 +12,57 @@ namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 
-struct NumberedRun {
-  std::string_view first;
-  std::size_t followers = 0;
+bool is_decimal(char c) {
+  return c >= '0' && c <= '9';
+}
 
+struct NumberedRun {
+  NumberedRun() = default;
   // The number is in the last nine digits at most.
-  [[nodiscard]] std::size_t stem_length() const {
-    const std::size_t digits = first.size() - (first.find_last_not_of("0123456789") + 1);
-    return first.size() - std::min<std::size_t>(digits, 9);
-  }
-  [[nodiscard]] std::size_t number_in(std::string_view name) const {
-    std::size_t number = 0;
-    std::from_chars(name.data() + stem_length(), name.data() + name.size(), number);
-    return number;
-  }
-  // Its number has at least as many digits as the first. Empty if it would be too long.
-  [[nodiscard]] KeyText at(std::size_t index) const {
-    KeyText name;
-    if (first.size() > kItemNameBytesMax) return name;
-    if (index == 0) {
-      name.append(first);
-      return name;
+  explicit NumberedRun(std::string_view name, std::size_t count = 0)
+      : first(name), stem(name), followers(count) {
+    for (std::size_t unit = 1; unit < 1'000'000'000 && !stem.empty() && is_decimal(stem.back());
+         unit *= 10) {
+      number += unit * static_cast<std::size_t>(stem.back() - '0');
+      stem.remove_suffix(1);
     }
-    std::array<char, 20> digits;
-    const std::string_view number(
-        digits.begin(), std::to_chars(digits.begin(), digits.end(), number_in(first) + index).ptr);
-    name.append(first.substr(0, stem_length()));
-    while (name.view().size() + number.size() < first.size()) name.append("0");
-    name.append(number);
+  }
+
+  // A follower's number has at least as many digits as the first.
+  [[nodiscard]] std::size_t length_at(std::size_t index) const {
+    std::size_t length = stem.size();
+    for (std::size_t rest = number + index; rest != 0; rest /= 10) ++length;
+    return std::max(length, first.size());
+  }
+  // Empty if it would be too long.
+  [[nodiscard]] KeyText at(std::size_t index) const {
+    std::array<char, wire::kKeyBytesMax> bytes;
+    KeyText name;
+    if (length_at(index) > bytes.size()) return name;
+    const std::span digits = std::span(bytes).first(length_at(index) - stem.size());
+    std::size_t rest = number + index;
+    for (char& digit : digits | std::views::reverse)
+      digit = static_cast<char>('0' + std::exchange(rest, rest / 10) % 10);
+    name.append(stem);
+    name.append({digits.data(), digits.size()});
     return name;
   }
+  [[nodiscard]] std::optional<std::size_t> index_of(std::string_view item) const {
+    if (!item.starts_with(stem)) return std::nullopt;
+    std::size_t its_number = 0;
+    for (const char digit : item.substr(stem.size())) {
+      if (!is_decimal(digit) || its_number > number + followers) return std::nullopt;
+      its_number = 10 * its_number + static_cast<std::size_t>(digit - '0');
+    }
+    const std::size_t index = its_number - number;
+    return index <= followers && length_at(index) == item.size() ? std::optional(index)
+                                                                 : std::nullopt;
+  }
+
+  std::string_view first;
+  std::string_view stem;
+  std::size_t number = 0;
+  std::size_t followers = 0;
 };
 
 // False at the end of the list.
@@ -49,7 +70,7 @@ bool take_item_run(std::string_view& bytes, NumberedRun& run) {
   if (bytes.size() < sizeof(wire::ItemRun)) return false;
   const auto head = wire::load<wire::ItemRun>(reinterpret_cast<const std::uint8_t*>(bytes.data()));
   if (head.name_length == 0 || head.name_length > bytes.size() - sizeof(head)) return false;
-  run = {bytes.substr(sizeof(head), head.name_length), head.followers};
+  run = NumberedRun(bytes.substr(sizeof(head), head.name_length), head.followers);
   bytes.remove_prefix(sizeof(head) + head.name_length);
   return true;
 }
@@ -69,10 +90,13 @@ std::optional<ItemKey> ItemKey::parse(std::string_view key) {
   const std::size_t end = key.size() - kItemSuffixBytes;
   if (key.size() <= kItemSuffixBytes || key[end] != '~') return std::nullopt;
   const std::size_t comma = key.rfind(',');
-  if (comma == 0 || comma >= end - 1 || key.find_first_not_of(kHexDigits, end + 1) < key.size())
-    return std::nullopt;
+  if (comma == 0 || comma >= end - 1) return std::nullopt;
   ItemKey parsed{key.substr(0, comma), key.substr(comma + 1, end - comma - 1)};
-  std::from_chars(key.data() + end + 1, key.data() + key.size(), parsed.suffix, 16);
+  for (const char digit : key.substr(end + 1)) {
+    if (!is_decimal(digit) && (digit < 'a' || digit > 'f')) return std::nullopt;
+    const int value = is_decimal(digit) ? digit - '0' : digit - 'a' + 10;
+    parsed.suffix = static_cast<std::uint16_t>(16 * parsed.suffix + value);
+  }
   return parsed;
 }
 
@@ -129,14 +153,14 @@ std::expected<std::string, std::string> ItemList::encode(std::string_view pool,
 
 std::optional<ItemList> ItemList::check(std::string_view bytes, std::size_t pool_bytes) {
   std::string_view rest = bytes;
-  for (NumberedRun run; take_item_run(rest, run);) {
-    const std::size_t longest = run.at(run.followers).view().size();
-    if (longest == 0 || pool_bytes + longest > kItemNameBytesMax || run.first.contains(','))
+  std::size_t count = 0;
+  for (NumberedRun run; take_item_run(rest, run); count += 1 + run.followers) {
+    if (pool_bytes + run.length_at(run.followers) > kItemNameBytesMax || run.first.contains(','))
       return std::nullopt;
   }
-  const ItemList list(bytes.substr(0, bytes.size() - rest.size()));
-  const bool fits = list.size() <= wire::kItemsMax && list.bytes_.size() <= kItemListBytesMax;
-  return list.size() != 0 && fits ? std::optional(list) : std::nullopt;
+  bytes.remove_suffix(rest.size());
+  const bool fits = count <= wire::kItemsMax && bytes.size() <= kItemListBytesMax;
+  return count != 0 && fits ? std::optional(ItemList(bytes)) : std::nullopt;
 }
 
 std::size_t ItemList::size() const {
@@ -158,11 +182,7 @@ std::optional<std::uint16_t> ItemList::index_of(std::string_view item) const {
   std::size_t before = 0;
   std::string_view rest = bytes_;
   for (NumberedRun run; take_item_run(rest, run); before += 1 + run.followers) {
-    if (item.size() < run.first.size()) continue;
-    const std::size_t index =
-        run.followers == 0 ? 0 : run.number_in(item) - run.number_in(run.first);
-    if (index <= run.followers && run.at(index).view() == item)
-      return static_cast<std::uint16_t>(before + index);
+    if (const auto index = run.index_of(item)) return static_cast<std::uint16_t>(before + *index);
   }
   return std::nullopt;
 }

@@ -61,6 +61,7 @@ def list_times(service: Any) -> dict[str, float]:
         name = " ".join(words).partition(" --limit")[0]
         times[name] = min(times.get(name, 1e9), time.monotonic() - began)
         assert said.count(b"job/") == len(held), (name, said.count(b"job/"))
+    client.close()
     return times
 
 

@@ -58,6 +58,7 @@ class WaitingCrowd {
     EngineOptions options;
     options.sessions = {.sessions_max = 2 * kWaiters, .slots_per_session = 2};
     options.locks = {.locks_max = 4 * kItems, .claims_max = 2 * kWaiters, .long_keys_max = 4};
+    options.item_lists_max = 256;  // as in a node
     options.epoch = 1;
     return options;
   }
