@@ -22,7 +22,7 @@ Pools::Pools(Ledger& ledger, Authority& authority, Ranks& ranks, std::pmr::memor
 Pools::ListId Pools::list_for(const LockKey& pool, const ItemList& items) {
   const std::span bytes(reinterpret_cast<const std::uint8_t*>(items.bytes().data()),
                         items.bytes().size());
-  const std::uint64_t digest = LockTable::hash_under(ledger_.locks.hash(pool), {0, bytes});
+  const std::uint64_t digest = ledger_.locks.hash({pool.namespace_id, bytes});
   for (ListId id = 0; id < static_cast<ListId>(lists_.size()); ++id) {
     if (lists_[id].digest == digest && lists_[id].namespace_id == pool.namespace_id &&
         texts_[id].pool.view() == as_text(pool.key) && texts_[id].items.view() == items.bytes())
@@ -131,10 +131,11 @@ std::uint32_t Pools::first_taker(std::uint32_t pool, const ItemKey& key, ItemAns
 
 bool Pools::offer(std::uint32_t lock, const ClockReading& now) {
   LockTable& locks = ledger_.locks;
-  const KeyText key = ledger_.key_of(lock);
-  const std::optional<ItemKey> parts = ItemKey::parse(key.view());
+  std::array<std::uint8_t, wire::kKeyBytesMax> bytes;
+  const LockKey name{locks.namespace_of(lock), {bytes.data(), locks.copy_key(lock, bytes)}};
+  const std::optional<ItemKey> parts = ItemKey::parse(as_text(name.key));
   if (!parts) return false;
-  const LockKey pool_name{locks.namespace_of(lock), key.bytes().first(parts->pool.size())};
+  const LockKey pool_name{name.namespace_id, name.key.first(parts->pool.size())};
   const std::uint32_t pool = locks.find(locks.hash(pool_name), pool_name);
   if (pool == kNil || !ledger_.is_pool(pool) || !locks.has_waiters(pool)) return false;
   if (locks.lock(lock).permits_max != kRwPermits ||
@@ -150,7 +151,6 @@ bool Pools::offer(std::uint32_t lock, const ClockReading& now) {
   begin_wait(taker, {.item = item});
   locks.move_to_lock(taker, lock);
   // The grant waits until the roster lists this lock.
-  const LockKey name{pool_name.namespace_id, key.bytes()};
   static_cast<void>(authority_.leases.covers(locks.claim(taker).session, locks.hash(name), name));
   ledger_.vacancies.add(lock);
   ledger_.forget_if_idle(pool);

@@ -93,8 +93,10 @@ std::optional<ItemKey> ItemKey::parse(std::string_view key) {
   if (comma == 0 || comma >= end - 1) return std::nullopt;
   ItemKey parsed{key.substr(0, comma), key.substr(comma + 1, end - comma - 1)};
   for (const char digit : key.substr(end + 1)) {
-    if (!is_decimal(digit) && (digit < 'a' || digit > 'f')) return std::nullopt;
-    const int value = is_decimal(digit) ? digit - '0' : digit - 'a' + 10;
+    // A branch between digits and letters could not be predicted.
+    const auto byte = static_cast<unsigned char>(digit);
+    const unsigned value = (byte + 9U * (byte >> 6U)) % 16;
+    if (kHexDigits[value] != digit) return std::nullopt;
     parsed.suffix = static_cast<std::uint16_t>(16 * parsed.suffix + value);
   }
   return parsed;

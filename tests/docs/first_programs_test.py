@@ -19,11 +19,11 @@ SNIPPETS = {"first.py": ("README.md", "python"), "first.cpp": ("README.md", "cpp
 
 def run_program(home, line):
     """With a node of its own, and only the environment of a new login."""
-    script = ('ip link set lo up; "$0" dev >dev.log & trap "kill -INT $!; wait" EXIT; '
+    script = ('ip link set lo up; "$0" dev >dev.log & trap "kill $!; wait" EXIT; '
               f'until grep -q Ctrl-C dev.log; do kill -0 $! || exit; sleep 0.05; done; . ~/.driftlock-dev/env; {line}')
     (home / "dev.log").write_text("")
     ended = subprocess.run(
-        ["unshare", "--net", "bash", "-mc", script, TOP / "build/tools/driftlock/driftlock"], cwd=home, timeout=300,
+        ["unshare", "--net", "bash", "-c", script, TOP / "build/tools/driftlock/driftlock"], cwd=home, timeout=120,
         env={"HOME": str(home), "PATH": os.environ["PATH"]}, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     assert re.search(r"\d{13}", ended.stdout), (line, ended)
 

@@ -16,6 +16,15 @@ import time
 from typing import Any
 
 LOCKS = 100_000
+HOLDER = f"""
+import sys, time
+sys.path.insert(0, sys.argv[1])
+import driftlock
+client = driftlock.Client("127.0.0.1:4780", key_file=sys.argv[2], term=30)
+held = [client.lock(f"job/{{number}}") for number in range({LOCKS})]
+print("all are held")
+time.sleep(600)
+"""
 KINDS: dict[str, list[dict[str, Any]]] = {
     "exclusive": [{}] * 6,
     "readers": [{"mode": "shared"}] * 8 + [{}] * 2,
@@ -52,16 +61,16 @@ def case_forecasts(service: Any) -> None:
 
 def list_times(service: Any) -> dict[str, float]:
     service.start(limits__locks_max=2 * LOCKS, limits__claims_max=2 * LOCKS)
-    client = service.client(term=30)
-    held = [client.lock(f"job/{number}") for number in range(LOCKS)]
+    holder = service.spawn([sys.executable, "-uc", HOLDER, pathlib.Path(__file__).resolve().parents[1] / "python",
+                            service.folder / "client"])
+    holder.wait_for("all are held", 300)
     times: dict[str, float] = {}
-    for words in 3 * [["holders", "--limit", str(LOCKS)], ["--json", "holders", "--limit", str(LOCKS)], ["list"]]:
+    for words in [["holders", "--limit", str(LOCKS)], ["--json", "holders", "--limit", str(LOCKS)], ["list"]]:
         began = time.monotonic()
         said = subprocess.run(service.command_line(1, *words), capture_output=True, check=True).stdout
         name = " ".join(words).partition(" --limit")[0]
-        times[name] = min(times.get(name, 1e9), time.monotonic() - began)
-        assert said.count(b"job/") == len(held), (name, said.count(b"job/"))
-    client.close()
+        times[name] = time.monotonic() - began
+        assert said.count(b"job/") == LOCKS, (name, said.count(b"job/"))
     return times
 
 
