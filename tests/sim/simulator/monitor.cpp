@@ -212,8 +212,11 @@ void Monitor::replied(std::span<const std::uint8_t> request, std::span<const std
       see_reclaimed_all(former != 0 ? former : lives_[header.session_id].client_life);
     }
     if (asks.op == Op::kKeepFor || asks.op == Op::kSetValue) {
-      auto& unspoken = key_of(asks.key_bytes(), asks.namespace_id).unspoken;
-      if (unspoken.second == wire::as<wire::TextRequest>(asks).token) unspoken = {};
+      Key& key = key_of(asks.key_bytes(), asks.namespace_id);
+      if (key.unspoken.second == wire::as<wire::TextRequest>(asks).token) {
+        const auto [session, token] = std::exchange(key.unspoken, {});
+        if (token != 0) key.spoken_by_text = {session, token};
+      }
     }
     if (asks.op == Op::kKeepFor && asks.sequence == 0)
       events_.violate("kept", "a keep_for has no number, so each copy of it prolongs the lock");
@@ -431,7 +434,8 @@ void Monitor::see_revoked(std::uint64_t session, std::uint64_t token) {
     if (key.unspoken == std::pair(session, token))
       events_.violate("early", "a lock is taken from who may use it without a word");
     const auto owner = key.session_of_token.find(token);
-    if (owner != key.session_of_token.end() && owner->second == session) {
+    if ((owner != key.session_of_token.end() && owner->second == session) ||
+        key.spoken_by_text == std::pair(session, token)) {
       return lose(key, session, token);
     }
   }

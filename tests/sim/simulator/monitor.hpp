@@ -151,6 +151,8 @@ class Monitor {
     std::map<std::uint64_t, std::uint64_t> renamed;
     // Session and token of an early grant of which that session has said nothing yet.
     std::pair<std::uint64_t, std::uint64_t> unspoken;
+    // The last of these whose use only a keep_for or set_value has shown.
+    std::pair<std::uint64_t, std::uint64_t> spoken_by_text;
     Nanoseconds advance_end_ns = kLongAgo;  // of its grants in advance, TAI: the latest
     std::uint64_t lasting_advance = 0;      // the session with one that ends with its lease
     std::uint32_t passes_left = 0;  // requests with a priority that no overdue grant has used
