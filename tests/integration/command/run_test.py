@@ -339,7 +339,8 @@ def main():
         bench = Site.on_loopback(directory)
         with bench.client("--timeout", "200ms", "lead", "early", "--", "echo", "it leads") as early:
             early.wait_for("trying again")
-            with bench.daemon():
+            with bench.daemon() as node:
+                node.wait_for("ready:")
                 early.wait_for("it leads")
         with bench.daemon() as node:
             node.wait_for("ready:")

@@ -10,7 +10,9 @@ namespaces. A Process is ended by its own pid.
 """
 
 import itertools
+import contextlib
 import os
+import random
 import re
 import signal
 import socket
@@ -24,9 +26,15 @@ _serial = itertools.count(1)
 
 
 def free_port():
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    """Below the ports that the kernel gives out, one of which any client may get before the server binds it."""
+    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as given_out:
+        lowest = int(given_out.read().split()[0])
+    while True:
+        port = random.SystemRandom().randrange(lowest // 2, lowest)
+        with socket.socket(type=socket.SOCK_DGRAM) as udp, socket.socket() as tcp, contextlib.suppress(OSError):
+            udp.bind(("127.0.0.1", port))
+            tcp.bind(("127.0.0.1", port))
+            return port
 
 
 def skip(reason):
