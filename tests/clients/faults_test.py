@@ -64,8 +64,10 @@ def ask(holder: Talker, line: str = "") -> int:
 
 
 def tokens_in_sessions(service: Service, server: str = "127.0.0.1:4780") -> set[int]:
-    with service.client(server) as client:
+    """Empty while the node cannot say: a holder with a long term may take seconds to notice a restart."""
+    with service.client(server) as client, contextlib.suppress(driftlock.Refused, driftlock.NodeSilent):
         return {lock.token for lock in client.held() if lock.session_id}
+    return set()
 
 
 def case_own_tests(service: Service) -> None:
@@ -163,7 +165,7 @@ def case_two_lcores_renew_what_was_reclaimed(service: Service) -> None:
     assert ask(holder) == len(NAMES)
     service.restart()
     client = service.client()
-    until("all locks are reclaimed", lambda: len(client.held()) == len(NAMES))
+    until("all locks are reclaimed", lambda: len(tokens_in_sessions(service)) == len(NAMES))
     later_ns = max(lock.lease_end_ns for lock in client.held()) + term_ms * 1_000_000
     until("the first leases are over", lambda: min(lock.lease_end_ns for lock in client.held()) > later_ns)
     assert ask(holder, "unlock") == len(NAMES)
