@@ -294,6 +294,7 @@ class Engine {
     DRIFTLOCK_MARK("clock-set-back", set_by_ns < 0);
     sessions_.clock_was_set(set_by_ns);
     claims_.early.clock_was_set(set_by_ns);
+    claims_.waits.clock_was_set(now);
     kept_.clock_was_set(set_by_ns, now);
   }
   [[nodiscard]] bool may_grant_on_release(std::uint32_t session, const LockKey& name,

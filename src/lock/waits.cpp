@@ -61,6 +61,18 @@ void Waits::recount(std::uint32_t timer, const ClockReading& now) {
   timers_.schedule(timer, std::min(deadline_ns, earliest_ns + kRecountNs));
 }
 
+// A step back under a wide bound sets the steady time back by the bound's width. The next recount
+// would come that much later.
+void Waits::clock_was_set(const ClockReading& now) {
+  for (std::uint32_t claim = ledger_.locks.locks_max(); claim < ledger_.locks.claim_index_end();
+       ++claim) {
+    const std::uint32_t timer = timer_of(claim);
+    if (recounted_ms_[timer] != 0 && timers_.scheduled(timer) &&
+        ledger_.locks.claim(claim).wait_kind != WaitKind::kParked)
+      recount(timer, now);
+  }
+}
+
 std::uint32_t Waits::parked_at(std::uint32_t session, std::uint64_t place) const {
   const auto claim = static_cast<std::uint32_t>(place >> 32U);
   if (claim >= ledger_.locks.claim_index_end()) return kNil;

@@ -85,6 +85,8 @@ class Waits {
     return evictions_of(session).count;
   }
 
+  void clock_was_set(const ClockReading& now);
+
   // Calls passed(claim) for each wait whose deadline is over.
   template <typename Passed>
   void turn(const ClockReading& now, std::uint32_t budget, Passed&& passed) {

@@ -52,6 +52,7 @@ foreach name, options : {
   'pushes_take_several_bursts': '--seed 334 --faults reorder,replay,etcd-slow,leap-second --duration 2 --often 4 --clients 100 --nodes 5 --keys 300',
   'session_id_repeats_after_a_lost_state': '--seed 73001972 --faults all --duration 20 --lose-state',
   'item_waits_for_the_disk': '--seed 17 --faults all --ranks',
+  'short_wait_over_a_step_back_under_a_wide_bound': '--seed 85202604 --faults all --ranks --advances --predict act --kept-locks',
   'early_grant_with_a_value_is_revoked': '--seed 85200051 --faults all --ranks --advances --predict act --kept-locks',
   'reclaim_overtakes_a_keep': '--seed 60708180 --faults node-crash,reorder,replay --duration 4 --often 6 --advances',
   'bound_narrows_over_a_crash': '--seed 127003 --faults all --resume --early-stamps --advances --predict act',
