@@ -8,6 +8,7 @@ import signal
 import threading
 
 from harness import until
+from netns import run
 from service import Service, driftlock, run_cases
 
 SERVERS = "127.0.0.1:4780,127.0.0.2:4780,127.0.0.3:4780"
@@ -108,6 +109,19 @@ def case_a_wait_that_fails_is_in_the_history(service: Service) -> None:
     service.restart(owner)
     until("the files are read", lambda: "loading" not in service.ask(owner, "history", "job"))
     assert len(service.ask(owner, "history", "job")["failed_waits"]) == 3
+
+
+def case_a_run_that_has_lost_its_lease_does_not_end_as_released(service: Service) -> None:
+    """The node renews the lease, but its answers do not arrive. So the release finds the lock still held."""
+    service.start()
+    job = service.spawn(service.command_line(1, "run", "job", "--term", "3s", "--", "sh", "-c", "echo runs; sleep 300"))
+    job.wait_for("runs")
+    run(["nft", "add table inet deaf; add chain inet deaf in { type filter hook input priority 0; };"
+         "add rule inet deaf in udp sport 4780 drop"])
+    assert job.wait() == 123, job.output
+    run(["nft", "delete table inet deaf"])
+    hold = until("it has ended", lambda: [each for each in service.ask(1, "history", "job")["holds"] if "ended" in each])
+    assert (hold[0]["state"], hold[0].get("reason")) == ("expired", "given_up"), hold
 
 
 if __name__ == "__main__":
