@@ -185,6 +185,7 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
   }
   has_rival_ = true;
   suspicious_ = suspicious_ || !jitter;
+  doubts_rate_ = doubts_rate_ || !agrees || is_rivals;
   if (!suspicious_ && unproven_ == 0) good_ticks_ = ticks;
   if (++contradicted_ >= options_.estimator.step_after)
     end_run(ticks, proven, !agrees || is_rivals, verdict);
@@ -207,7 +208,7 @@ void ClockModel::end_run(std::uint64_t ticks, const Interval& proven, bool contr
 }
 
 void ClockModel::settle_bound(std::uint64_t ticks) {
-  has_rival_ = suspicious_ = false;
+  has_rival_ = suspicious_ = doubts_rate_ = false;
   contradicted_ = unproven_ = 0;
   ++counts_.accepted;
   good_ticks_ = ticks;
@@ -247,9 +248,12 @@ void ClockModel::begin_bound(std::uint64_t ticks, const Interval& sample, Sample
   if (!young_) contradicted_ = unproven_ = 0;
 }
 
+// A new rival knows nothing of the oscillator's rate. The learned rate holds for it too, unless a
+// sample has contradicted the bound from which that rate was learned.
 Interval ClockModel::hard() const {
   const Interval trusted = trusted_.at(ticks_);
-  return has_rival_ ? hull(trusted, rival_.at(ticks_)) : trusted;
+  if (!has_rival_) return trusted;
+  return hull(trusted, rival_.at(ticks_, doubts_rate_ ? rival_ : trusted_));
 }
 
 ClockState ClockModel::state() const {
@@ -292,7 +296,7 @@ ClockSnapshot ClockModel::hard_snapshot() const {
   snapshot.tai_ns_per_tick = options_.ns_per_tick;
   snapshot.min_tai_ns_per_tick = trusted_.min_rate();
   snapshot.max_tai_ns_per_tick = trusted_.max_rate();
-  if (has_rival_) {
+  if (has_rival_ && doubts_rate_) {
     snapshot.min_tai_ns_per_tick = std::min(snapshot.min_tai_ns_per_tick, rival_.min_rate());
     snapshot.max_tai_ns_per_tick = std::max(snapshot.max_tai_ns_per_tick, rival_.max_rate());
   }

@@ -98,9 +98,10 @@ class ClockModel {
   bool begun_ = false;
   bool is_disputed_ = false;  // the latest sample
   bool has_rival_ = false;
-  bool suspicious_ = false;  // the rival is more than jitter
-  int contradicted_ = 0;     // consecutive suspect samples; while young_, consecutive agreeing ones
-  bool young_ = true;        // no bound is proven yet
+  bool suspicious_ = false;   // the rival is more than jitter
+  bool doubts_rate_ = false;  // one of the rival's samples has contradicted trusted_
+  int contradicted_ = 0;  // consecutive suspect samples; while young_, consecutive agreeing ones
+  bool young_ = true;     // no bound is proven yet
   // The number of samples allowed for establishing the time, at the start and after a silence.
   // After that, an inconsistent source is judged by the normal rules.
   static constexpr int kLongEnough = 64;

@@ -19,11 +19,11 @@ HardBound::HardBound(const HardBoundLimits& limits)
   DRIFTLOCK_ASSERT(limits.tolerance < 0.1);
 }
 
-Interval HardBound::at(std::uint64_t ticks) const {
+Interval HardBound::at(std::uint64_t ticks, const HardBound& rates) const {
   if (!known_) return {};
   const auto age = static_cast<double>(static_cast<std::int64_t>(ticks - ticks_));
-  const double slow = age >= 0.0 ? min_rate() : max_rate();
-  const double fast = age >= 0.0 ? max_rate() : min_rate();
+  const double slow = age >= 0.0 ? rates.min_rate() : rates.max_rate();
+  const double fast = age >= 0.0 ? rates.max_rate() : rates.min_rate();
   return {saturating_add(bound_.earliest, static_cast<Nanoseconds>(std::floor(age * slow))),
           saturating_add(bound_.latest, static_cast<Nanoseconds>(std::ceil(age * fast)))};
 }

@@ -28,7 +28,9 @@ class HardBound {
   // False before the first sample.
   [[nodiscard]] bool known() const { return known_; }
   // The bound as of `ticks` (not earlier than the last sample).
-  [[nodiscard]] Interval at(std::uint64_t ticks) const;
+  [[nodiscard]] Interval at(std::uint64_t ticks) const { return at(ticks, *this); }
+  // The same, aged by the rates that another bound has learned.
+  [[nodiscard]] Interval at(std::uint64_t ticks, const HardBound& rates) const;
   [[nodiscard]] bool agrees(std::uint64_t ticks, const Interval& sample) const {
     return !known_ || at(ticks).overlaps(sample);
   }

@@ -328,6 +328,10 @@ TEST(DaemonIncidents, NtpdRsServesAtItsLongestPoll) {
   }
 }
 
+TEST(DaemonIncidents, AHoldoverAfterUnprovenSamplesKeepsTheLearnedRate) {
+  Incidents(134202279, Keepers::kSuspect).run();
+}
+
 TEST(DaemonIncidents, RoughSamplesEndNoDispute) {
   Incidents(280100849).run();
   Incidents(280101347).run();
