@@ -28,6 +28,20 @@ void driftlock_decline(driftlock_lock* lock) {
   delete lock;
 }
 
+int driftlock_loop_enter(driftlock_client* owner) {
+  if (!is_connected(owner)) return -1;
+  owner->client->enter_loop();
+  return owner->client->descriptor();
+}
+
+int driftlock_loop_receive(driftlock_client* owner) {
+  return owner != nullptr && owner->client->receive_in_loop() ? 1 : 0;
+}
+
+void driftlock_loop_send(driftlock_client* owner) {
+  if (owner != nullptr) owner->client->send_in_loop();
+}
+
 driftlock_stop* driftlock_stop_new(void) {
   return new driftlock_stop;
 }

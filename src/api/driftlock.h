@@ -308,6 +308,15 @@ uint64_t driftlock_acquire_start(driftlock_client* client, const char* key, size
                                  const driftlock_lock_options* options,
                                  driftlock_lock_callback done, void* user);
 void driftlock_acquire_cancel(driftlock_client* client, uint64_t operation);
+/* For an event loop that receives its own answers, which is faster than callbacks on the library's
+ * thread. The loop's thread calls driftlock_loop_enter(), and watches the result with poll(2).
+ * Whenever that is readable, it calls driftlock_loop_receive(), which runs callbacks, and then
+ * driftlock_loop_send(): calls between the two share datagrams. If the first returns 0, the client
+ * has ended; stop watching. The library's thread still renews, and calls back if the loop is late.
+ */
+int driftlock_loop_enter(driftlock_client* client);
+int driftlock_loop_receive(driftlock_client* client);
+void driftlock_loop_send(driftlock_client* client);
 /* 1 within a callback of this client. There, calls that block are DRIFTLOCK_INVALID, and
  * releases and driftlock_disconnect() finish in the background. */
 int driftlock_in_callback(const driftlock_client* client);

@@ -18,12 +18,13 @@ namespace driftlock::python {
 constexpr int kNoAnswer = -1;
 constexpr int kInvalid = -2;
 constexpr int kPending = -3;
+constexpr std::uint8_t kInLoop = 2;  // the caller's event loop calls driftlock_python1_receive()
 
 // Packed by Python; the lock's name follows, or mode, length and key of each member of a group.
 struct [[gnu::packed]] PythonQuestion {
   wire::Op op;
   wire::Mode mode;
-  std::uint8_t blocks;
+  std::uint8_t blocks;      // or kInLoop
   std::uint8_t hold_index;  // release, convert: which of the holds of `granted_by`
   std::uint16_t permits;
   std::uint16_t permits_max;
@@ -161,6 +162,9 @@ struct Handle {
 
 namespace {
 
+// Set while this thread is in driftlock_python1_receive().
+thread_local std::vector<client::OperationId>* answered_in_loop = nullptr;
+
 Call& begin(Handle& handle, const PythonConnection& connection) {
   handle.call = new std::shared_ptr<Call>(std::make_shared<Call>(connection.client));
   return **handle.call;
@@ -274,6 +278,27 @@ std::uint64_t driftlock_python1_next(PythonConnection* connection) {
   return id;
 }
 
+int driftlock_python1_descriptor(PythonConnection* connection) {
+  return connection->client->descriptor();
+}
+
+// Returns the number of calls that have got their answers, or -1 if the client has ended. `ids`
+// lasts until this thread's next call. After more than one answer, call driftlock_python1_send().
+int driftlock_python1_receive(PythonConnection* connection, const std::uint64_t** ids) {
+  thread_local std::vector<client::OperationId> answered;
+  answered.clear();
+  answered_in_loop = &answered;
+  const bool goes_on = connection->client->receive_in_loop();
+  answered_in_loop = nullptr;
+  if (answered.size() <= 1) connection->client->send_in_loop();
+  *ids = answered.data();
+  return goes_on ? static_cast<int>(answered.size()) : -1;
+}
+
+void driftlock_python1_send(PythonConnection* connection) {
+  connection->client->send_in_loop();
+}
+
 void driftlock_python1_end(PythonConnection* connection) {
   if (!connection->client->is_ours()) return;
   const std::lock_guard held(connection->mutex);
@@ -309,12 +334,14 @@ int driftlock_python1_ask(PythonConnection* connection, Handle* handle, const Py
   }
   const auto late = [connection, kept = *handle->call](client::OperationId id, const auto& answer) {
     kept->finish(answer);
+    if (answered_in_loop != nullptr) return answered_in_loop->push_back(id);
     const std::lock_guard held(connection->mutex);
     connection->answered.push_back(id);
     if (!connection->ended) connection->ring();
   };
+  if (asked->blocks == kInLoop) connection->client->enter_loop();
   const auto answer = connection->client->call_briefly(
-      call.operation, asked->blocks != 0 ? kBlocksNs : 0, late, handle->id);
+      call.operation, asked->blocks == 1 ? kBlocksNs : 0, late, handle->id);
   if (answer) call.finish(*answer);
   return call.outcome;
 }

@@ -1,5 +1,6 @@
 // driftlock.hpp as an installed program sees it, against the node that the environment names.
 #include <gtest/gtest.h>
+#include <poll.h>
 
 #include <driftlock.hpp>
 #include <future>
@@ -376,6 +377,43 @@ TEST_F(Api, ErrorsNameTheirCause) {
   service = driftlock::connect({.server = "127.0.0.1:1", .timeout = 10ms}, error);
   EXPECT_EQ(error, errc::no_answer);
   EXPECT_TRUE(throws("not connected", [&] { std::ignore = service.lock("x"); }));
+}
+
+struct LoopGrant {
+  std::promise<std::thread::id> thread;
+  std::future<std::thread::id> called = thread.get_future();
+
+  explicit LoopGrant(driftlock_client* client) {
+    driftlock_lock_options options{};
+    options.size = sizeof(options);
+    options.wait_ns = DRIFTLOCK_FOREVER;
+    options.exclude_own = 1;
+    const auto on_grant = [](void* user, std::uint64_t, int outcome, driftlock_lock* lock) {
+      EXPECT_EQ(outcome, DRIFTLOCK_OK);
+      driftlock_release_start(lock);
+      auto own = std::move(static_cast<LoopGrant*>(user)->thread);
+      own.set_value(std::this_thread::get_id());
+    };
+    driftlock_acquire_start(client, "loop", 4, &options, on_grant, this);
+  }
+};
+
+TEST_F(Api, ALoopGetsItsCallbacksAndTheLibraryStepsInIfItStops) {
+  driftlock_client* const client = service.native_handle();
+  pollfd watched{driftlock_loop_enter(client), POLLIN, 0};
+  for (std::thread::id caller; caller != std::this_thread::get_id();) {
+    LoopGrant grant(client);
+    while (grant.called.wait_for(0s) != std::future_status::ready) {
+      if (poll(&watched, 1, 1) != 1) continue;
+      ASSERT_EQ(driftlock_loop_receive(client), 1);
+      driftlock_loop_send(client);
+    }
+    caller = grant.called.get();
+  }
+  ASSERT_EQ(driftlock_loop_receive(client), 1);  // and it never sends
+  EXPECT_NE(LoopGrant(client).called.get(), std::this_thread::get_id());
+  driftlock_close(client);
+  EXPECT_EQ(driftlock_loop_receive(client), 0);
 }
 
 // Until api_test.py, which reads the node's counters, takes the lock "enough".

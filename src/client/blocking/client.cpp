@@ -226,9 +226,9 @@ client::OperationId Client::start(const Operation& operation, Callback done) {
 
 client::OperationId Client::start(Held& held, const Operation& operation, Callback done) {
   const Nanoseconds now_ns = clock_->local_ns();
-  // call_back() sends the operations that callbacks begin, in shared datagrams.
-  const bool is_callback = std::this_thread::get_id() == thread_.get_id();
-  const bool may_gather = done && !is_callback && watch_ != nullptr;
+  // call_back() and send_in_loop() send the operations that callbacks begin, in shared datagrams.
+  const bool is_callback = std::this_thread::get_id() == thread_.get_id() || loop_sends_later();
+  const bool may_gather = done && !is_callback && watch_ != nullptr && !event_loop_.gathers;
   const bool gathers =
       may_gather && (core_.has_deferred() ||
                      burst_.goes_on(now_ns, core_.primary().node_clock().round_trip_min_ns()));

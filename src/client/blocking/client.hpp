@@ -314,6 +314,13 @@ class Client {
                                                                Nanoseconds within_ns, Callback late,
                                                                client::OperationId& id);
   void cancel(client::OperationId id);
+  // An event loop that watches this descriptor says so by enter_loop(). receive_in_loop() then runs
+  // callbacks on the loop's thread; false once the client has ended. Operations that this thread
+  // starts until send_in_loop() share datagrams.
+  [[nodiscard]] int descriptor() const { return transport_->descriptor(); }
+  void enter_loop();
+  [[nodiscard]] bool receive_in_loop();
+  void send_in_loop();
   [[nodiscard]] Lock adopt(const client::Operation& operation, const Completion& granted);
   // For a binding that re-enters holds by itself: starts a longest hold, unless the hold has one.
   void limit_hold(const client::LockName& name, std::uint64_t token,
@@ -362,7 +369,10 @@ class Client {
     return {core_.primary().request_slots(), core_.primary().takes_segments()};
   }
   void pump(Held& held, client::LocalTime now);
+  void collect();
   void hand_out(Held& held);
+  [[nodiscard]] bool relies_on_loop() const;
+  [[nodiscard]] bool loop_sends_later() const;
   bool receive(Held& held, Nanoseconds timeout_ns, client::LocalTime& now, int tries = 1);
   bool receive_yielding(Held& held, client::LocalTime& now);
   template <typename Receive>
@@ -464,6 +474,7 @@ class Client {
   std::uint64_t will_version_ = 0;
   client::StartBurst burst_;
   client::CallLoop loop_;
+  client::LoopTurn event_loop_;
   client::AnswerPolling polling_;
   std::optional<client::OperationId> finished_through_;  // as the client's thread last saw it
   Nanoseconds used_at_ns_ = 0;   // local: when that thread last saw an operation of the program

@@ -211,6 +211,7 @@ void Client::receive_for_all(Held& held, Caller& caller, client::LocalTime now,
                              Nanoseconds until_ns) {
   constexpr int kPolls = 8;  // between two readings of the clock
   receiving_ = true;
+  if (event_loop_.thread == caller.thread) event_loop_ = {};  // no loop runs on a blocked thread
   const Nanoseconds spins_until_ns = saturating_add(now.local_ns, options_.spin_ns);
   const bool sends = unsent_ != 0;
   if (sends) pump(held, now);

@@ -59,8 +59,8 @@ void Client::pump(Held& held, client::LocalTime now) {
   hand_out(held);
 }
 
-// Answers go to their callers; callbacks and events are left for the client's thread.
-void Client::hand_out(Held& held) {
+// Answers go to their callers; callbacks and events are queued.
+void Client::collect() {
   leave_will();  // before the program has a lock of a new session
   core_.take_completions([this](Completion& completion) {
     // The program that cancelled holds nothing, whether the node has heard it yet or not.
@@ -94,6 +94,10 @@ void Client::hand_out(Held& held) {
     if (event.kind == client::EventKind::kNodeHint) hint_ = event.status;
     if (options_.on_event) to_tell_.push_back(event);
   }
+}
+
+void Client::hand_out(Held& held) {
+  collect();
   if (!to_call_back_.empty() || !to_tell_.empty()) wake_thread();
   changed_.notify_all();
   callers_.notify(held);
@@ -152,7 +156,11 @@ void Client::pass_on(Held& held) {
     const bool can_wait = callbacks_.empty() && !core_.expects_early_pushes() &&
                           unwatched_ <= kUnwatchedMax &&
                           sleeping_until_ns_ <= heard_at_ns_ + unwatched_max_ns();
-    if (!can_wait) mute(false);
+    if (relies_on_loop()) {
+      mute(true);
+    } else if (!can_wait) {
+      mute(false);
+    }
   }
   cover_timers();
 }

@@ -51,6 +51,7 @@ void Client::run() {
     }
     if (options_.agent != nullptr) options_.agent->check();
     serve_work(now);
+    event_loop_.gathers = false;  // the loop may be blocked
     pump(held, now);
     call_back(held);
     if (is_drained && !stopping_ && to_call_back_.empty() && to_tell_.empty() &&

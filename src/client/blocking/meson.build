@@ -5,6 +5,7 @@ client_blocking_sources = files(
   'client_hold_min.cpp',
   'client_io.cpp',
   'client_lists.cpp',
+  'client_loop.cpp',
   'client_services.cpp',
   'client_thread.cpp',
   'client_work.cpp',

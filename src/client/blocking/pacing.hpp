@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <thread>
 
 #include "src/base/time.hpp"
 #include "src/wire/wire.hpp"
@@ -67,6 +68,12 @@ class CallLoop {
   static constexpr Nanoseconds kGapNs = 200 * kMicrosecond;
   static constexpr int kCallsMin = 8;
   int calls_ = 0;  // one preemption does not end a loop
+};
+
+// The event loop that receives for a client; see client_loop.cpp.
+struct LoopTurn {
+  std::thread::id thread;
+  bool gathers = false;  // it will send what its thread starts now
 };
 
 // A caller that polls for its answer saves the wake-up of an idle processor. This limits polling to
