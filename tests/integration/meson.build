@@ -93,6 +93,9 @@ endforeach
 test('slow_disk', python, args: [files('restart/slow_disk_test.py'), driftlockd, driftlock_exe],
   env: {'SLOW_DISK': slow_disk.full_path()}, depends: slow_disk, kwargs: long_test, timeout: 300)
 
+test('python_loops', python, args: [files('libraries/python_loops_test.py'), driftlockd, driftlock_exe],
+  env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock, suite: 'integration', timeout: 300)
+
 test('resume', python, args: [files('failover/resume_test.py'), driftlockd, driftlock_exe],
   env: {'DRIFTLOCK_LIBRARY': libdriftlock.full_path()}, depends: libdriftlock,
   suite: 'integration', priority: 1, timeout: 600)

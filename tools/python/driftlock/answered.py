@@ -4,12 +4,15 @@ import asyncio
 import contextlib
 import math
 import threading
-from collections.abc import Callable
-from typing import Any
 
 from . import clocks, system
 
 _SIGNAL_CHECK_S = 0.1
+
+
+def _wake(woken: asyncio.Future[None]) -> None:
+    if not woken.done():  # its task may be cancelled
+        woken.set_result(None)
 
 
 class Answered:
@@ -20,19 +23,22 @@ class Answered:
         self._is_set = False
         self._gate = threading.Lock()
         self._gate.acquire()
-        self._wake_task: Callable[[], Any] | None = None
+        self._woken: asyncio.Future[None] | None = None
 
     def is_set(self) -> bool:
         return self._is_set
 
-    def set(self) -> None:
+    def set(self, running_loop: asyncio.AbstractEventLoop | None = None) -> None:
         was_set, self._is_set = self._is_set, True
         if was_set:
             return
         self._gate.release()
-        if self._wake_task is not None:
-            with contextlib.suppress(RuntimeError):  # its loop has ended
-                self._wake_task()
+        if (woken := self._woken) is None:
+            return
+        if woken.get_loop() is running_loop:
+            return _wake(woken)
+        with contextlib.suppress(RuntimeError):  # its loop has ended
+            woken.get_loop().call_soon_threadsafe(_wake, woken)
 
     def wait(self, timeout_s: float | None = None) -> bool:
         if not system.SIGNALS_END_WAITS:
@@ -44,7 +50,6 @@ class Answered:
         return self._is_set
 
     async def wait_async(self) -> None:
-        loop, event = asyncio.get_running_loop(), asyncio.Event()
-        self._wake_task = lambda: loop.call_soon_threadsafe(event.set)
+        self._woken = asyncio.get_running_loop().create_future()
         if not self._is_set:
-            await event.wait()
+            await self._woken

@@ -1,5 +1,7 @@
 """libdriftlock's functions for this package (src/api/python_binding.cpp)."""
 
+import asyncio
+import contextlib
 import ctypes
 import functools
 import os
@@ -7,6 +9,7 @@ import pathlib
 import select
 import struct
 import threading
+import weakref
 from ctypes import POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint64, c_void_p
 from types import SimpleNamespace
 from typing import Any
@@ -14,6 +17,7 @@ from typing import Any
 from . import green
 from .answered import Answered
 from .errors import DriftlockError, NodeSilent, Refused, WrongArgument
+from .loop_reader import LoopReader
 from .wire import RECORD_BYTES, Status
 
 NO_ANSWER, INVALID, PENDING = -1, -2, -3
@@ -21,7 +25,13 @@ NO_ANSWER, INVALID, PENDING = -1, -2, -3
 question = struct.Struct("=BB?BHHqqH").pack
 library = SimpleNamespace()  # filled by load()
 _Record = ctypes.c_char * RECORD_BYTES
+_Numbers = POINTER(c_uint64)
 _IGNORED_LENGTH = ctypes.pointer(c_size_t())
+
+
+def in_loop(asked: bytes) -> bytes:
+    """The same question from an event loop that has a LoopReader."""
+    return b"%b\2%b" % (asked[:2], asked[3:])
 
 
 class Settings(ctypes.Structure):
@@ -54,6 +64,9 @@ _CALL = POINTER(Call)
 _SIGNATURES: dict[str, tuple[Any, ...]] = {  # the result, then the arguments
     "open": (c_void_p, POINTER(Settings), POINTER(Terms), _CALL),
     "next": (c_uint64, c_void_p),
+    "descriptor": (c_int, c_void_p),
+    "receive": (c_int, c_void_p, POINTER(_Numbers)),
+    "send": (None, c_void_p),
     "end_waits": (None, c_void_p),
     "end": (None, c_void_p),
     "close": (None, c_void_p),
@@ -118,6 +131,7 @@ class Connection:
             raise NodeSilent(why) if outcome == NO_ANSWER else Refused("a session", Status(outcome), why)
         self._process = os.getpid()
         self._waiting: dict[int, Answered] = {}
+        self._readers: weakref.WeakValueDictionary[int, LoopReader] = weakref.WeakValueDictionary()  # by loop
         self._ended = False
         self.thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
         self.thread.start()
@@ -137,9 +151,35 @@ class Connection:
         self._expect(call).wait()
         return self._outcome(call)
 
-    async def wait_async(self, call: Call) -> int:
-        await self._expect(call).wait_async()
+    def reader(self) -> LoopReader | None:
+        """That of the running loop."""
+        loop = asyncio.get_running_loop()
+        reader = self._readers.get(id(loop))
+        if reader is not None and reader.is_open():
+            return reader
+        if self.may_block and not self._ended:
+            with contextlib.suppress(OSError):  # no descriptor is left
+                reader = self._readers[id(loop)] = LoopReader(
+                    loop, library.descriptor(self.pointer), self._receive, lambda: library.send(self.pointer))
+                return reader
+        return None
+
+    async def wait_async(self, call: Call, reader: LoopReader | None) -> int:
+        if reader is not None:
+            reader.waiters += 1
+        try:
+            await self._expect(call).wait_async()
+        finally:
+            if reader is not None:
+                reader.waiters -= 1
         return self._outcome(call)
+
+    def _receive(self, loop: asyncio.AbstractEventLoop) -> int:
+        numbers = _Numbers()
+        count: int = library.receive(self.pointer, numbers)
+        for number in numbers[:max(count, 0)]:
+            self._tell(number, loop)
+        return count
 
     def _outcome(self, call: Call) -> int:
         if self._ended:
@@ -152,10 +192,10 @@ class Connection:
             self._tell(call.id)
         return answered
 
-    def _tell(self, number: int) -> None:
+    def _tell(self, number: int, running_loop: asyncio.AbstractEventLoop | None = None) -> None:
         answered = self._waiting.pop(number, None)
         if answered is not None:
-            answered.set()
+            answered.set(running_loop)
 
     def _run(self) -> None:
         while number := self._next():
@@ -163,6 +203,9 @@ class Connection:
         self._ended = True
         for number in list(self._waiting):
             self._tell(number)
+        for each in self._readers.valuerefs():
+            if reader := each():
+                reader.close_soon()
         library.close(self.pointer)
 
     def _next(self) -> int:

@@ -8,7 +8,7 @@ from . import green, pools, protocol, wire
 from .addresses import parse_servers
 from .arguments import LockRequest, key_bytes, name_bytes
 from .backend import Options, Wrap
-from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, library, question
+from .binding import NO_ANSWER, PENDING, Call, Connection, Settings, in_loop, library, question
 from .errors import DriftlockError, LockLost, NodeSilent, refusal
 from .grants import Grant
 from .kept import TextQuestion
@@ -146,8 +146,9 @@ class NativeBackend:
         return self._connection.wait(call) if outcome == PENDING else outcome
 
     async def _ask_async(self, call: Call, asked: bytes, granted_by: Call | None = None) -> int:
-        outcome = library.ask(self._connection.pointer, call, asked, granted_by)
-        return await self._connection.wait_async(call) if outcome == PENDING else outcome
+        reader = self._connection.reader()
+        outcome = library.ask(self._connection.pointer, call, asked if reader is None else in_loop(asked), granted_by)
+        return await self._connection.wait_async(call, reader) if outcome == PENDING else outcome
 
     def _lock_of(self, request: LockRequest, wrap: Wrap, call: Call, outcome: int) -> Lock:
         if outcome:
