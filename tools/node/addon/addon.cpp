@@ -12,18 +12,6 @@ namespace {
 
 using Stop = std::shared_ptr<driftlock_stop>;
 
-// JavaScript releases it only while no thread uses it.
-struct Hold {
-  Hold(Session its_session, driftlock_lock* granted)
-      : session(std::move(its_session)), lock(granted) {}
-  ~Hold() { driftlock_release_start(lock); }
-  Hold(const Hold&) = delete;
-  Hold& operator=(const Hold&) = delete;
-
-  Session session;
-  driftlock_lock* lock;
-};
-
 // A call that is to be answered. Its number is the first argument.
 struct Call {
   explicit Call(Arguments& given) : loop(EventLoop::of(given)), number(given.take_number()) {}
@@ -65,6 +53,15 @@ const char* null_if_empty(const std::string& text) {
   return text.empty() ? nullptr : text.c_str();
 }
 
+// A hold without a lock if the number is no longer valid.
+std::shared_ptr<Hold> take_hold(Arguments& given) {
+  return EventLoop::of(given)->hold(given.take_number());
+}
+
+std::shared_ptr<Hold> take_last_use(Arguments& given) {
+  return EventLoop::of(given)->forget_hold(given.take_number());
+}
+
 napi_value start(Arguments& given) {
   EventLoop::start(given, given.take());
   return nullptr;
@@ -99,7 +96,10 @@ napi_value connect(Arguments& given) {
     const int outcome = driftlock_connect(&options, &client);
     const Session session(client, driftlock_disconnect);
     if (session) call.loop->add(session);
-    call.answer(outcome, [session](const Values& values) { return values.external(session); });
+    call.answer(outcome, [session](const Values& values) {
+      EventLoop::of(values)->watch(values.env(), session);
+      return values.external(session);
+    });
   });
 }
 
@@ -110,14 +110,19 @@ napi_value close(Arguments& given) {
     if (releases_all) driftlock_work_abandon(session.get());
     const int outcome = driftlock_close(session.get());
     if (releases_all) call.loop->remove(session);
-    call.answer(outcome);
+    call.answer(outcome, [session, releases_all](const Values& values) {
+      if (releases_all) EventLoop::of(values)->unwatch(session);
+      return values.undefined();
+    });
   });
 }
 
 void on_grant(void* user, std::uint64_t /*operation*/, int outcome, driftlock_lock* lock) {
   const std::unique_ptr<SessionCall> asked(static_cast<SessionCall*>(user));
-  asked->call.answer(outcome, [hold = std::make_shared<Hold>(asked->session, lock)](
-                                  const Values& values) { return values.external(hold); });
+  asked->call.answer(outcome,
+                     [hold = std::make_shared<Hold>(asked->session, lock)](const Values& values) {
+                       return EventLoop::of(values)->number_hold(values, hold);
+                     });
 }
 
 napi_value acquire(Arguments& given) {
@@ -169,14 +174,16 @@ napi_value acquire_group(Arguments& given) {
     holds.reserve(locks.size());
     for (driftlock_lock* lock : locks) holds.push_back(std::make_shared<Hold>(session, lock));
     call.answer(outcome, [holds](const Values& values) {
-      return values.array(holds, [&](const auto& hold) { return values.external(hold); });
+      return values.array(holds, [&](const auto& hold) {
+        return EventLoop::of(values)->number_hold(values, hold);
+      });
     });
   });
 }
 
 napi_value convert(Arguments& given) {
   const Call call(given);
-  const std::shared_ptr<Hold> hold = given.take_external<Hold>();
+  const std::shared_ptr<Hold> hold = take_hold(given);
   const int mode = given.take_integer<int>();
   return in_stoppable_thread(given, [=] {
     call.answer(
@@ -197,20 +204,25 @@ void on_release(void* user, int outcome) {
 
 napi_value release(Arguments& given) {
   const Call call(given);
-  Hold& hold = *given.take_external<Hold>();
-  auto asked = std::make_unique<SessionCall>(SessionCall{call, hold.session});
-  driftlock_release_then(std::exchange(hold.lock, nullptr), on_release, asked.release());
-  hold.session.reset();
+  const std::shared_ptr<Hold> hold = take_last_use(given);
+  auto asked = std::make_unique<SessionCall>(SessionCall{call, hold->session});
+  driftlock_release_then(std::exchange(hold->lock, nullptr), on_release, asked.release());
   return nullptr;
 }
 
 napi_value decline(Arguments& given) {
-  driftlock_decline(std::exchange(given.take_external<Hold>()->lock, nullptr));
+  const std::shared_ptr<Hold> hold = take_last_use(given);
+  driftlock_decline(std::exchange(hold->lock, nullptr));
+  return nullptr;
+}
+
+napi_value drop(Arguments& given) {
+  take_last_use(given);
   return nullptr;
 }
 
 driftlock_lock* take_lock(Arguments& given) {
-  return given.take_external<Hold>()->lock;
+  return take_hold(given)->lock;
 }
 
 napi_value begin_work(Arguments& given) {
@@ -254,7 +266,7 @@ napi_value extend(Arguments& given) {
 
 napi_value keep(Arguments& given) {
   const Call call(given);
-  const std::shared_ptr<Hold> hold = given.take_external<Hold>();
+  const std::shared_ptr<Hold> hold = take_hold(given);
   return in_thread(given, [call, hold, for_ns = given.take_duration_ns()] {
     std::array<char, DRIFTLOCK_HANDLE_SIZE> handle{};
     const int outcome = driftlock_keep(hold->lock, for_ns, handle.data());
@@ -264,7 +276,7 @@ napi_value keep(Arguments& given) {
 
 napi_value set_value(Arguments& given) {
   const Call call(given);
-  const std::shared_ptr<Hold> hold = given.take_external<Hold>();
+  const std::shared_ptr<Hold> hold = take_hold(given);
   return in_thread(given, [call, hold, value = given.take_buffer()] {
     call.answer(driftlock_set_value(hold->lock, value.data(), value.size()));
   });
@@ -398,6 +410,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   add<acquire_group>(env, exports, "acquireGroup");
   add<convert>(env, exports, "convert");
   add<decline>(env, exports, "decline");
+  add<drop>(env, exports, "drop");
   add<begin_work>(env, exports, "beginWork");
   add<list>(env, exports, "list");
   add<cancel>(env, exports, "cancel");

@@ -1,10 +1,10 @@
 // The functions of ../addon/addon.cpp. One that takes `call` answers later, through the function given to start().
 export type Session = { readonly session: unique symbol };
-export type Hold = { readonly hold: unique symbol };
+export type Hold = number & { readonly hold: unique symbol }; // valid until release(), decline() or drop()
 export type Stop = { readonly stop: unique symbol };
 
 export interface Addon {
-  start(deliver: (call: number, outcome: string, result: unknown) => void): void;
+  start(deliver: (call: number, failure: string | undefined, result: unknown) => void): void;
   keepAlive(isNeeded: number): void;
   connect(call: number, server: string, keyFile: string, description: string, clientId: bigint, namespace: number,
     term: number, timeout: number, lockDelay: number, resumeWithin: number, earlyGrants: number): void;
@@ -15,6 +15,7 @@ export interface Addon {
   acquireGroup(call: number, session: Session, mode: number, wait: number, count: number, ...names: string[]): Stop;
   convert(call: number, hold: Hold, mode: number): Stop;
   decline(hold: Hold): void;
+  drop(hold: Hold): void;
   beginWork(hold: Hold, grace: number, stepsDown: number): boolean;
   list(call: number, session: Session, prefix: string): void;
   cancel(session: Session, operation: bigint): void;

@@ -2,6 +2,7 @@
 "use strict";
 const fs = require("node:fs");
 const path = require("node:path");
+const { Bag } = require("./bag.js");
 const { LockError } = require("./errors.js");
 const { systemName } = require("./system.js");
 
@@ -9,9 +10,12 @@ const { systemName } = require("./system.js");
 
 const THREADS_MAX = 32;
 
-/** @type {Map<number, Listener>} */
-const listeners = new Map();
-let lastCall = 0;
+// A call's number is its place among the open calls, and a running number: a watch that has ended may still answer.
+const PLACES = 2 ** 26;
+
+/** @type {Bag<{call: number, listener: Listener}>} */
+const open = new Bag();
+let running = 0;
 let threads = 0;
 /** @type {Set<() => void>} */
 const waitingForThread = new Set();
@@ -40,9 +44,10 @@ function load() {
     };
     return new Proxy(loaded.exports, { get: () => fail });
   }
-  loaded.exports.start((call, outcome, result) => {
-    const error = outcome === "ok" ? null : new LockError(outcome, String(result) || outcome);
-    if (!listeners.get(call)?.(error, result)) forget(call);
+  loaded.exports.start((call, failure, result) => {
+    const error = failure ? new LockError(failure, String(result) || failure) : null;
+    const entry = open.at(call % PLACES);
+    if (entry?.call === call && !entry.listener(error, result)) forget(call);
   });
   return loaded.exports;
 }
@@ -51,8 +56,9 @@ const addon = load();
 
 /** @param {number} call */
 function forget(call) {
-  listeners.delete(call);
-  if (listeners.size === 0) addon.keepAlive(0);
+  const entry = open.at(call % PLACES);
+  if (entry?.call === call) open.delete(call % PLACES, entry);
+  if (open.size === 0) addon.keepAlive(0);
 }
 
 /**
@@ -61,9 +67,10 @@ function forget(call) {
  * @param {Listener} listener
  */
 function listen(begin, listener) {
-  const call = ++lastCall;
-  if (listeners.size === 0) addon.keepAlive(1);
-  listeners.set(call, listener);
+  if (open.size === 0) addon.keepAlive(1);
+  running = (running + 1) % PLACES;
+  const entry = { call: 0, listener };
+  const call = (entry.call = running * PLACES + open.add(entry));
   try {
     return begin(call);
   } catch (error) {
@@ -80,18 +87,10 @@ function ask(begin) {
   return new Promise((resolve, reject) => listen(begin, (error, result) => (error ? reject(error) : resolve(result))));
 }
 
-/**
- * Keeps the process alive during the work, which may wait for nothing but a lock's signal.
- * @template T
- * @param {() => T} work
- */
-async function stayAlive(work) {
+/** Keeps the process alive until the result is called. */
+function stayAlive() {
   const call = listen((number) => number, () => {});
-  try {
-    return await work();
-  } finally {
-    forget(call);
-  }
+  return () => forget(call);
 }
 
 /**

@@ -16,30 +16,50 @@ const RESUME_POLL_MS = 2;
  * @typedef {object} Owner
  * @property {LockError} [closed] Set by close().
  * @property {Set<Lock>} watched The locks whose signals have not aborted.
- * @property {Set<import("./addon.js").Hold>} scoped The holds that a callback or a `using` block will release.
- * @property {Set<import("./addon.js").Hold>} bare The other holds that the program may still release.
+ * @property {Counts} counts
  * @property {() => void} [onRelease]
  */
 
-/** @type {Set<import("./addon.js").Hold>} Has each hold until its release, so that the collector ends none. */
-const unreleased = new Set();
-/** @type {FinalizationRegistry<{hold: import("./addon.js").Hold, name: string, owner: Owner}>} */
-const forgotten = new FinalizationRegistry(({ hold, name, owner }) => {
-  leave(owner, hold);
-  if (!unreleased.has(hold)) return;
-  if (!addon.isLost(hold)) process.emitWarning(`the lock ${name} was forgotten without release(); it stays held`, "DriftlockWarning");
-  else unreleased.delete(hold);
-});
-
 /**
- * @param {Owner} owner
- * @param {import("./addon.js").Hold} hold
+ * The locks that a close waits for.
+ * @typedef {object} Counts
+ * @property {number} scoped Those that a callback or a `using` block will release.
+ * @property {number} bare The others that the program may still release.
  */
-function leave(owner, hold) {
-  owner.scoped.delete(hold);
-  owner.bare.delete(hold);
-  owner.onRelease?.();
+
+/** A lock's part in its manager's counts. It outlives a forgotten lock. */
+class Custody {
+  /** @type {keyof Counts | undefined} */
+  kind;
+  #owner;
+  #counts;
+
+  /** @param {Owner} owner */
+  constructor(owner) {
+    this.#owner = owner;
+    this.#counts = owner.counts; // a close that abandons the locks replaces them
+    this.countAs("scoped");
+  }
+
+  /** @param {keyof Counts | undefined} kind */
+  countAs(kind) {
+    if (this.kind) --this.#counts[this.kind];
+    if ((this.kind = kind)) ++this.#counts[kind];
+  }
+
+  leave() {
+    this.countAs(undefined);
+    this.#owner.onRelease?.();
+  }
 }
+
+/** @type {FinalizationRegistry<{hold: import("./addon.js").Hold, name: string, custody: Custody}>} */
+const forgotten = new FinalizationRegistry(({ hold, name, custody }) => {
+  if (!custody.kind) return;
+  custody.leave();
+  if (!addon.isLost(hold)) process.emitWarning(`the lock ${name} was forgotten without release(); it stays held`, "DriftlockWarning");
+  else addon.drop(hold);
+});
 
 /** @implements {PublicLock} */
 class Lock {
@@ -50,6 +70,7 @@ class Lock {
   #item;
   #mode;
   #owner;
+  #custody;
   /** @type {Set<() => void> | undefined} Each ends the wait of a conversion. */
   #conversions;
   /** @type {AbortController | undefined} */
@@ -77,8 +98,7 @@ class Lock {
     this.#mode = request.mode;
     this.#token = addon.token(hold);
     this.#owner = owner;
-    unreleased.add(hold);
-    owner.scoped.add(hold);
+    this.#custody = new Custody(owner);
   }
 
   get name() {
@@ -169,7 +189,7 @@ class Lock {
 
   // A `using` declaration reads this when its block begins.
   get [Symbol.asyncDispose]() {
-    if (#hold in this && this.#owner.bare.delete(this.#hold)) this.#owner.scoped.add(this.#hold);
+    if (#hold in this && this.#custody.kind === "bare") this.#custody.countAs("scoped");
     return Lock.prototype.release;
   }
 
@@ -200,9 +220,8 @@ class Lock {
    */
   static decline(lock) {
     lock.#released = Promise.resolve();
-    unreleased.delete(lock.#hold);
     addon.decline(lock.#hold);
-    leave(lock.#owner, lock.#hold);
+    lock.#custody.leave();
   }
 
   /**
@@ -210,9 +229,8 @@ class Lock {
    * @param {Lock} lock
    */
   static handOver(lock) {
-    lock.#owner.scoped.delete(lock.#hold);
-    lock.#owner.bare.add(lock.#hold);
-    forgotten.register(lock, { hold: lock.#hold, name: lock.name, owner: lock.#owner });
+    lock.#custody.countAs("bare");
+    forgotten.register(lock, { hold: lock.#hold, name: lock.name, custody: lock.#custody });
   }
 
   /**
@@ -247,14 +265,13 @@ class Lock {
   async #release() {
     this.#conversions?.forEach((cancel) => cancel());
     await this.#busy; // also lets the signal's listeners run before the release is sent
-    unreleased.delete(this.#hold);
     try {
       await ask((call) => addon.release(call, this.#hold));
     } catch (error) {
       // Without an answer the lock was still held until now.
       if (!hasCode(error, "no_answer")) throw this.#lost();
     } finally {
-      leave(this.#owner, this.#hold);
+      this.#custody.leave();
     }
   }
 

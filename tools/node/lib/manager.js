@@ -1,6 +1,7 @@
 // A session with the service, in the shape of the Web Locks API. ../index.d.ts describes the calls.
 "use strict";
 const check = require("./arguments.js");
+const { Bag } = require("./bag.js");
 const { addon, ask, askInThread, listen } = require("./calls.js");
 const { lead } = require("./election.js");
 const { LockError, hasCode } = require("./errors.js");
@@ -30,12 +31,14 @@ class LockManager {
   #settings;
   /** @type {Promise<Session> | undefined} */
   #session;
+  /** @type {Session | undefined} */
+  #connected;
   /** @type {Promise<void> | undefined} */
   #closed;
   /** @type {import("./lock.js").Owner} */
-  #owner = { watched: new Set(), scoped: new Set(), bare: new Set() };
-  /** @type {Set<(reason: unknown) => void>} Each ends one wait. */
-  #waits = new Set();
+  #owner = { watched: new Set(), counts: { scoped: 0, bare: 0 } };
+  /** @type {Bag<(reason: unknown) => void>} Each ends one wait. */
+  #waits = new Bag();
   #callbacks = 0;
 
   /** @param {import("../index.js").ClientOptions} [options] */
@@ -56,7 +59,7 @@ class LockManager {
       locks.forEach(Lock.decline);
       throw this.#owner.closed ?? new LockError("lost", `the lock ${name} was lost before its callback could begin`);
     }
-    const release = () => Promise.all(locks.map((lock) => lock.release()));
+    const release = () => (locks.length === 1 ? locks[0].release() : Promise.all(locks.map((lock) => lock.release())));
     let result;
     try {
       result = await this.#work(callback, shaped(locks, request));
@@ -145,8 +148,7 @@ class LockManager {
     const { abandon } = check.dictionary(options);
     this.#closed ??= this.#close();
     if (abandon) {
-      this.#owner.scoped.clear();
-      this.#owner.bare.clear();
+      this.#owner.counts = { scoped: 0, bare: 0 };
       this.#owner.onRelease?.();
       await this.#releaseAll();
     }
@@ -160,18 +162,18 @@ class LockManager {
   async #close() {
     const reason = (this.#owner.closed = closedError());
     await null; // a listener may call close() again
-    for (const end of this.#waits) end(reason);
+    for (const end of this.#waits.values()) end(reason);
     for (const lock of this.#owner.watched) Lock.end(lock, reason);
     const session = await this.#session?.catch(() => undefined);
     if (!session) return;
-    const { scoped, bare } = this.#owner;
+    const owner = this.#owner;
     // The library waits for a callback's grace. Nothing tells whether the program will release a bare lock, so it gets some time.
     await Promise.all([
       ask((call) => addon.close(call, session, 0)),
-      this.#until(() => bare.size + scoped.size === 0, this.#settings.timeout || USUAL_TIMEOUT_MS),
+      this.#until(() => owner.counts.bare + owner.counts.scoped === 0, this.#settings.timeout || USUAL_TIMEOUT_MS),
     ]);
-    if (scoped.size === 0) await this.#releaseAll();
-    else this.#owner.onRelease = () => void (scoped.size === 0 && this.#releaseAll());
+    if (owner.counts.scoped === 0) await this.#releaseAll();
+    else this.#owner.onRelease = () => void (owner.counts.scoped === 0 && this.#releaseAll());
   }
 
   async #releaseAll() {
@@ -218,7 +220,7 @@ class LockManager {
       this.#session = ask((call) =>
         addon.connect(call, server, keyFile, description, clientId, namespace, term, timeout, lockDelay, resumeWithin, Number(earlyGrants)),
       );
-      this.#session.catch(() => (this.#session = undefined));
+      this.#session.then((session) => (this.#connected = session), () => (this.#session = undefined));
     }
     return this.#session;
   }
@@ -235,7 +237,7 @@ class LockManager {
       let cancel = () => {};
       const leave = () => {
         signal?.removeEventListener("abort", abort);
-        return this.#waits.delete(end);
+        return this.#waits.delete(place, end);
       };
       /** @param {unknown} reason */
       const end = (reason) => {
@@ -251,9 +253,18 @@ class LockManager {
         else if (error && !(wait === 0 && hasCode(error, "busy"))) reject(new LockError(error.code, `${names}: ${error.message}`));
         else resolve(holds.map((hold, index) => new Lock(hold, request, names[index], this.#owner)));
       };
-      this.#waits.add(end);
+      const place = this.#waits.add(end);
       signal?.addEventListener("abort", abort);
-      this.#connect().then((session) => this.#waits.has(end) && (cancel = send(session, request, answered))).catch(end);
+      /** @param {Session} session */
+      const begin = (session) => {
+        try {
+          if (this.#waits.at(place) === end) cancel = send(session, request, answered);
+        } catch (error) {
+          end(error);
+        }
+      };
+      if (this.#connected && !this.#owner.closed) begin(this.#connected);
+      else this.#connect().then(begin, end);
     });
   }
 }

@@ -7,7 +7,12 @@ const { stayAlive } = require("./calls.js");
  * @param {() => T} callback
  */
 async function workUnderDriftlock(callback) {
-  return await stayAlive(callback);
+  const end = stayAlive(); // the work may wait for nothing but a lock's signal
+  try {
+    return await callback();
+  } finally {
+    end();
+  }
 }
 
 // Whether a callback awaits the caller, as V8's asynchronous stack tells. AsyncLocalStorage would slow down every

@@ -181,6 +181,17 @@ test("no callback begins on a lock that was lost while the event loop was blocke
   await assert.rejects(first.release(), { code: "lost" });
 });
 
+test("an event loop that blocks amid its answers holds no release back, and loses no lock", async () => {
+  await using brief = new LockManager({ term: 2000 });
+  const names = Array.from({ length: 8 }, () => randomUUID());
+  const [kept, ...freed] = await Promise.all(names.map((name) => brief.acquire(name)));
+  const releases = freed.map((lock) => lock.release());
+  await null; // now they are with the library
+  blockingCommand("run", names[1], "--", "sleep", "3");
+  assert.ok(kept.held);
+  await Promise.all([...releases, kept.release()]);
+});
+
 test("a generator is refused, because it would run after the release", async () => {
   const name = randomUUID();
   async function* work() {
