@@ -26,6 +26,7 @@ type operation struct {
 	rank                      // acquire
 	token      uint64         // with argument and text, the fields of a textRequest; or a former life
 	text       string
+	mayBegin   func() bool // the driver asks this in its turn; may be nil
 	onDone     func()
 
 	// The outcome.

@@ -166,7 +166,8 @@ func (s *session) fillOwnSlot() int64 {
 }
 
 func (s *session) transmit(to netip.AddrPort, calls []*call) {
-	nowNs, nonce, records := s.env.nowNs, s.env.nonce(), make([]byte, 0, datagramMax)
+	var room [datagramMax]byte
+	nowNs, nonce, records := s.env.nowNs, s.env.nonce(), room[:0]
 	for _, c := range calls {
 		records = append(records, c.records...)
 		c.dueNs = nowNs + least(c.retryNs, greater(s.plainTermNs()/10, s.leastGapNs()))*int64(384+nonce%256)/512

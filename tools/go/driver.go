@@ -20,8 +20,12 @@ func (c *Client) turn(work func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	env := c.core.env
+	begun := c.inbox.take() // before the time is read, which must not be older than they are
 	c.core.setTime(localNs())
-	c.inbox.submitTo(c.core)
+	for at, o := range begun {
+		c.submit(o)
+		begun[at] = nil
+	}
 	if work(); c.paths == nil {
 		return
 	}
@@ -99,14 +103,20 @@ func (i *inbox) add(o *operation) bool {
 	return len(i.operations) == 1
 }
 
-// submitTo needs Client.mu.
-func (i *inbox) submitTo(c *core) {
+// take needs Client.mu. Its result is valid until the next call.
+func (i *inbox) take() []*operation {
 	i.mu.Lock()
+	defer i.mu.Unlock()
 	i.operations, i.spare = i.spare[:0], i.operations
-	i.mu.Unlock()
-	for at, o := range i.spare {
-		c.submit(o)
-		i.spare[at] = nil
+	return i.spare
+}
+
+// submit needs Client.mu.
+func (c *Client) submit(o *operation) {
+	if o.mayBegin == nil || o.mayBegin() {
+		c.core.submit(o)
+	} else {
+		o.tell(nil)
 	}
 }
 

@@ -196,7 +196,7 @@ func (l *Lock) decline() {
 
 func (l *Lock) store(ctx context.Context, o *operation) error {
 	l.client.mu.Lock()
-	isGranted := l.isGranted()
+	isGranted := l.isGrantedAt(localNs())
 	l.client.mu.Unlock()
 	if !isGranted {
 		return ErrLost

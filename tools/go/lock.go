@@ -22,9 +22,11 @@ type heldLock struct {
 	stepDown  chan struct{}
 	leastHold *operation // ends what HoldMin has stored; may be nil
 
+	isUnlocked atomic.Bool
+
 	// Guarded by Client.mu.
 	hold               *hold
-	ctx                context.Context // a resumed lock gets a new one
+	ctx                context.Context // nil until the program asks for it; a resumed lock gets a new one
 	cancelCtx          func()
 	holdMaxNs, limitNs int64         // the longest hold, and the local time at which it ends
 	timer              *time.Timer   // nil without a longest hold
@@ -41,7 +43,6 @@ type heldLock struct {
 func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 	l := &heldLock{client: c, name: name, hold: h, stepDown: make(chan struct{}),
 		holdMaxNs: least(firstOf(holdMaxNs, never), firstOf(h.place.session.holdMaxNs, never))}
-	l.ctx, l.cancelCtx = context.WithCancel(context.Background())
 	h.user, h.onEnd, h.onSuspend, h.onStepDown = l, l.end, l.cancel, func() { close(l.stepDown) }
 	h.onLoss = func() { l.logLoss("its lease has ended, or it was revoked") }
 	if l.limitNs = after(c.core.env.nowNs, l.holdMaxNs); l.limitNs != never {
@@ -53,7 +54,11 @@ func newLock(c *Client, name string, h *hold, holdMaxNs int64) *Lock {
 }
 
 // cancel needs Client.mu.
-func (l *heldLock) cancel() { l.cancelCtx() }
+func (l *heldLock) cancel() {
+	if l.ctx != nil {
+		l.cancelCtx()
+	}
+}
 
 // logLoss needs Client.mu. The log may be slow, and must not delay renewals.
 func (l *heldLock) logLoss(cause string) {
@@ -119,6 +124,9 @@ func (l *Lock) Token() uint64 {
 func (l *Lock) Context() context.Context {
 	l.client.mu.Lock()
 	defer l.client.mu.Unlock()
+	if l.ctx == nil {
+		l.ctx, l.cancelCtx = context.WithCancel(context.Background())
+	}
 	if leftNs := l.leftNs(); leftNs > 0 {
 		if l.ctx.Err() != nil {
 			l.ctx, l.cancelCtx = context.WithCancel(context.Background())
@@ -166,14 +174,19 @@ func (l *Lock) Remaining() time.Duration {
 // After ErrNoAnswer the release goes on in the background.
 func (l *Lock) Unlock() error {
 	defer runtime.KeepAlive(l)
-	l.client.mu.Lock()
-	isGranted, isOverlong := l.isGranted(), !l.isTold && localNs() >= l.limitNs
-	l.client.mu.Unlock()
-	err := ErrLost
-	if isGranted {
-		err = l.client.run(context.Background(), &operation{op: opRelease, hold: l.hold}, nil)
-	} else if !isOverlong { // checkLimit releases that
-		l.client.turn(l.release)
+	wasLost := false
+	// Checked within the turn: goroutines that waited for the client's mutex here could not share datagrams.
+	isGranted := func() bool {
+		nowNs := l.client.core.env.nowNs
+		wasLost = !l.isGrantedAt(nowNs)
+		if isOverlong := !l.isTold && nowNs >= l.limitNs; wasLost && !isOverlong { // checkLimit releases that
+			l.release()
+		}
+		return !wasLost
+	}
+	err := l.client.run(context.Background(), &operation{op: opRelease, hold: l.hold, mayBegin: isGranted}, nil)
+	if l.isUnlocked.Store(true); wasLost {
+		err = ErrLost
 	}
 	if err != nil && !errors.Is(err, ErrClosed) { // the close has overtaken the release
 		return fmt.Errorf("driftlock: unlock %q: %w", l.name, err)

@@ -20,9 +20,9 @@ func (l *heldLock) end() {
 	}
 }
 
-// isGranted is also true while work finishes its last step.
-func (l *heldLock) isGranted() bool {
-	return !l.isTold && localNs() < least(l.hold.untilNs(), l.limitNs)
+// isGrantedAt is also true while work finishes its last step.
+func (l *heldLock) isGrantedAt(nowNs int64) bool {
+	return !l.isTold && nowNs < least(l.hold.untilNs(), l.limitNs)
 }
 
 // leftNs is the time in which the program may begin steps. If there is none, the program is told.
@@ -90,6 +90,9 @@ func (l *heldLock) releaseForgotten() {
 // forget is the finalizer of a Lock.
 func forget(given *Lock) {
 	l := given.heldLock
+	if l.isUnlocked.Load() {
+		return
+	}
 	l.client.mu.Lock()
 	hasEnded, isClosed := l.hold.hasEnded || l.isTold, l.client.isClosed.Load()
 	l.isForgotten = true

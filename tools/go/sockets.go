@@ -182,7 +182,7 @@ func (c *Client) take(s *socket, length int) (mayLend bool) {
 func (c *Client) submitAlone(o *operation) {
 	var s *socket
 	c.turn(func() {
-		if c.core.submit(o); o.attempt.link == nil {
+		if c.submit(o); o.attempt.link == nil {
 			return
 		}
 		if p := c.paths[o.attempt.link.address]; p != nil && among(p.socket, c.loan.sockets...) {
