@@ -222,12 +222,12 @@ public final class Client implements AutoCloseable {
       String name, LockOptions options, long waitNanos, Function<Optional<Lease>, T> shape) {
     Waits.Wait wait = waits.start(name, options, waitNanos);
     Grant<T> future = new Grant<>(wait::cancel);
-    wait.result.thenAcceptAsync(lease -> {
-      T result = shape.apply(lease);
-      lease.ifPresentOrElse(granted -> future.deliver(result, granted), () -> future.complete(result));
-    }, Threads.POOL).whenCompleteAsync((nothing, error) -> {
-      if (error != null) {
-        future.completeExceptionally(error.getCause());
+    wait.result.whenCompleteAsync((lease, error) -> {
+      try {
+        T result = shape.apply(Threads.join(wait.result));
+        lease.ifPresentOrElse(granted -> future.deliver(result, granted), () -> future.complete(result));
+      } catch (RuntimeException failure) {
+        future.completeExceptionally(failure);
       }
     }, Threads.POOL);
     return future;

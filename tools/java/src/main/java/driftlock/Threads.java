@@ -5,6 +5,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.MethodType;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -48,10 +49,15 @@ final class Threads {
   static CompletableFuture<Void> runQueued(Runnable call) {
     CompletableFuture<Void> result = new CompletableFuture<>();
     FEW.execute(() -> {
-      CompletableFuture<Boolean> passed = CompletableFuture.runAsync(call, Runnable::run).handleAsync(
-          (nothing, error) -> error == null ? result.complete(null) : result.completeExceptionally(error), POOL).copy();
-      TIMER.schedule(() -> passed.complete(false), HAND_OVER_MILLIS, TimeUnit.MILLISECONDS);
-      passed.join();
+      CountDownLatch passed = new CountDownLatch(1);
+      CompletableFuture.runAsync(call, Runnable::run).handleAsync(
+          (nothing, error) -> error == null ? result.complete(null) : result.completeExceptionally(error), POOL)
+          .thenRun(passed::countDown);
+      try {
+        passed.await(HAND_OVER_MILLIS, TimeUnit.MILLISECONDS);
+      } catch (InterruptedException interrupt) {
+        Thread.currentThread().interrupt();
+      }
     });
     return result;
   }
