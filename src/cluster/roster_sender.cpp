@@ -173,6 +173,7 @@ void RosterSender::confirm() {
     while (!source.unconfirmed.empty() && source.unconfirmed.front().first <= kept) {
       source.roster->confirm(source.unconfirmed.front().second);
       source.unconfirmed.pop_front();
+      ++confirmations_;
     }
   }
 }

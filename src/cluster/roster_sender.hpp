@@ -36,6 +36,8 @@ class RosterSender {
   // The roster as this node sends it to its standbys.
   [[nodiscard]] WholeRoster whole() const;
 
+  // Rises whenever an lcore may rely on more.
+  [[nodiscard]] std::uint64_t confirmations() const { return confirmations_; }
   // For display: the number of nodes with a valid copy.
   [[nodiscard]] std::size_t standbys() const;
   // The number of sessions whose silence would block a whole namespace after a failover.
@@ -88,6 +90,7 @@ class RosterSender {
   std::map<std::uint64_t, RosterPlace> changes_;  // by version: the last of each place
   std::map<std::uint64_t, Receiver> receivers_;   // by their incarnations' `start`
   std::size_t busy_sessions_ = 0;
+  std::uint64_t confirmations_ = 0;
   std::uint64_t map_changes_ = 0;
   bool owns_slots_ = false;
   std::uint64_t map_version_ = 0;  // the newest under which it has owned slots

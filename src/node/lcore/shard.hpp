@@ -68,6 +68,8 @@ class Shard {
   // Has the lcore work on the task between bursts, and returns when it is done. caller: any control
   // thread, while the shard runs; calls are serialized.
   virtual void ask(EngineTask& task) = 0;
+  // Ends a sleep of the lcore, which then grants what has waited for the roster. Any thread.
+  virtual void wake() {}
   // Like ask(), for a long task: the cluster thread can use the lcore in between.
   void ask_in_slices(EngineTask& task);
   // The predictor's orders to the lcore, and what came of them; false if the ring is full, or

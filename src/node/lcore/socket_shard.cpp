@@ -36,6 +36,7 @@ class SocketShard final : public Shard {
   }
   void stop() override { thread_.stop(); }
   void ask(EngineTask& task) override { thread_.ask(task); }
+  void wake() override { port_->wake(); }
   [[nodiscard]] bool order(const SessionOrder& order) override { return thread_.order(order); }
   [[nodiscard]] bool next_outcome(OrderOutcome& outcome) override {
     return thread_.next_outcome(outcome);

@@ -10,9 +10,13 @@ namespace driftlock {
 
 void EtcdClusterThread::turn() {
   news_seen_ = news();
+  const std::uint64_t confirmations = node_.roster().confirmations();
   take_answers();
   listen();
   while (node_.step()) {
+  }
+  if (node_.roster().confirmations() != confirmations) {
+    for (const auto& lcore : parts_.lcores) lcore->shard->wake();
   }
   for (const cluster::InquiryPart& part : desk().turn()) {
     node_.send(part.peer, cluster::write(part, node_.member().self().id, now()),
