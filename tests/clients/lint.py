@@ -12,7 +12,7 @@ for system, processor in (target.split("/") for target in sys.argv[2:]):
     # Go compiles its standard library for each target, and none of that code runs.
     go(work, "vet", "-gcflags=all=-N -l -dwarf=false", "./...", GOOS=system, GOARCH=processor)
 go(work, "vet", TOP / "docs/examples/turn/turn.go")
-go(work, "vet", TOP / "tools/bench/go_pairs/main.go")
+go(work, "vet", TOP / "tools/bench/interfaces/pairs.go")
 go(work, "vet", TOP / "tests/clients/worker/worker.go")
 cargo(work, "fmt", "--check", "--", TOP / "docs/examples/turn/turn.rs")
 cargo(work, "clippy", "--all-targets", "--", "-D", "warnings")

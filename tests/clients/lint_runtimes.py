@@ -7,9 +7,10 @@ from toolchains import TOP, call
 WORKER = TOP / "tests/clients/worker"
 
 call("node", NODE_LINTERS / "eslint/bin/eslint.js", "--config", NODE / "eslint.config.js", "--max-warnings", 0,
-     NODE, WORKER, *TOP.glob("tools/bench/*.mjs"), cwd=TOP, NODE_PATH=NODE_LINTERS)
+     NODE, WORKER, *TOP.glob("tools/bench/interfaces/*.mjs"), cwd=TOP, NODE_PATH=NODE_LINTERS)
 call("node", NODE_LINTERS / "typescript/bin/tsc", "--project", NODE, "--typeRoots", NODE_LINTERS / "@types")
-call("checkstyle", "-c", JAVA / "checkstyle.xml", *JAVA.rglob("*.java"), WORKER / "Worker.java", JAVA_ARGS=QUICK_START)
+call("checkstyle", "-c", JAVA / "checkstyle.xml", *JAVA.rglob("*.java"), WORKER / "Worker.java",
+     TOP / "tools/bench/interfaces/Pairs.java", JAVA_ARGS=QUICK_START)
 with tempfile.TemporaryDirectory() as classes:
     # JUnit's manifests name jars that Debian lacks: -path.
     call("javac", f"-J{QUICK_START}", "--release", 17, "-encoding", "UTF-8", "-Werror", "-Xlint:all,-path",

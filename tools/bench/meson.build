@@ -59,6 +59,10 @@ foreach name : ['turns', 'python_turns', 'headline', 'command_start']
   test('bench_' + name, find_program(name + '.py'), args: [driftlockd, driftlock_exe],
     env: {'ROUNDS': '1'}, depends: bench_turns, suite: 'bench', is_parallel: false, timeout: 300)
 endforeach
+bench_interface = executable('bench_interface', 'interfaces/pairs.cpp',
+  include_directories: root_include, dependencies: [libdriftlock_dep, hiredis_dep, threads_dep])
+test('bench_interfaces', find_program('interfaces.py'), args: [driftlockd, driftlock_exe], env: {'ROUNDS': '1'},
+  depends: [bench_interface, portable], suite: 'bench', is_parallel: false, timeout: 900)
 
 # That they run; what they say of a busy machine is of no interest.
 foreach transport : ['rings', 'af_xdp', 'socket']

@@ -226,7 +226,7 @@ def main():
     parser.add_argument("--peers", default=DEFAULT, help=f"of {','.join(known)}")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--pipeline-rounds", type=int, default=0,
-                        help="rounds for the pipelines and for each language beside Redis, if more than --rounds")
+                        help="rounds for the pipelines and for the library beside Redis, if more than --rounds")
     parser.add_argument("--seconds", type=float, default=1.0, help="of each measurement")
     parser.add_argument("--json", help="file to write the results to")
     options = parser.parse_args()

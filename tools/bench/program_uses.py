@@ -1,11 +1,8 @@
-"""For peers.py: the ways in which programs take locks, and the ratios between them."""
+"""For peers.py: the ways in which C++ programs take locks, and the ratios between them."""
 
-import functools
-import importlib
-import pathlib
 import re
 import statistics
-import sys
+from collections.abc import Container
 from typing import Any, NamedTuple
 
 from markdown_tables import table
@@ -17,31 +14,13 @@ POLLS = "--spin-us 100"
 Lines = list[dict[str, Any]]  # the JSON of peers.py
 
 
-@functools.cache
-def go_pairs(bench: str) -> str:
-    """Builds that program beside bench_pairs."""
-    here, work = pathlib.Path(__file__).resolve().parent, pathlib.Path(bench).resolve().parent
-    sys.path.append(str(here.parents[1] / "tests/clients"))
-    importlib.import_module("toolchains").go(work, "build", "-o", work / "go_pairs", here / "go_pairs/main.go")
-    return str(work / "go_pairs")
-
-
 class Use(NamedTuple):
     service: str
     name: str
     options: str = ""  # of bench_pairs
-    python: str | None = None  # the environment of python_pairs.py, which runs instead
-    is_go: bool = False
 
     def command(self, bench: str, seconds: float, service: list[str]) -> list[str]:
-        program = [go_pairs(bench) if self.is_go else bench]
-        if self.is_go:
-            service = [word for word in service if word != "--library"]  # that option picks a client of bench_pairs
-        if self.python is not None:
-            library = pathlib.Path(bench).resolve().parents[2] / "hw/libdriftlock.so"
-            program = ["env", f"DRIFTLOCK_LIBRARY={library}", *self.python.split(), "/usr/bin/python3",
-                       str(pathlib.Path(__file__).with_name("python_pairs.py"))]
-        return [*program, "--seconds", str(seconds), *service, *self.options.split()]
+        return [bench, "--seconds", str(seconds), *service, *self.options.split()]
 
 
 PIPELINES = [  # as many operations as the peers get at once
@@ -53,13 +32,6 @@ NEIGHBOURS = [
     Use(LIBRARY, "C++"),
     Use("redis", "Redis, blocking", "--threads"),
     Use(ASLEEP, "C++, node sleeping"),
-    Use(LIBRARY, "Python over C", python=""),
-    Use("redis", "redis-py", python=""),
-    Use(LIBRARY, "pure Python", python="DRIFTLOCK_LIBRARY=none"),
-    Use(LIBRARY, "Go", is_go=True),
-    Use("redis", "redigo", is_go=True),
-    Use(LIBRARY, "Go, 64 goroutines", "--connections 64", is_go=True),
-    Use("redis", "redigo, 64 goroutines", "--connections 64", is_go=True),
 ]
 USES = [
     *NEIGHBOURS,
@@ -96,26 +68,22 @@ RATIOS = [
     (RATE, "C++, pipelined, sleeping", "redis, saturated"),
     (RATE, "C++, 32 threads", "Redis, 32 threads"),
     (RATE, "C++, 16,000 begun", "C++, 240 begun"),
-    (TIME, "Python over C", "C++"),
-    (TIME, "Python over C", "redis-py"),
-    (TIME, "pure Python", "redis-py"),
-    (TIME, "Go", "redigo"),
-    (RATE, "Go, 64 goroutines", "redigo, 64 goroutines"),
 ]
 
 
 def is_one_at_a_time(use: str) -> bool:
-    return not re.search("threads|goroutines|pipelined|begun|under way", use)
+    return not re.search("threads|pipelined|begun|under way", use)
 
 
 def figures_by_use(lines: Lines) -> dict[str, dict[str, float]]:
     return {name: figures for line in lines for name, figures in line["programs"].items()}
 
 
-def uses_table(lines: Lines) -> str:
+def uses_table(lines: Lines, only: Container[str] | None = None) -> str:
     return table(["client", "acquire, p50", "pairs of acquire and release a second", "processor time for a pair"], [
         [use, f"{each[TIME]:,.1f} us" if is_one_at_a_time(use) else "", f"{each[RATE]:,.0f}",
-         f"{each[PROCESSOR]:,.1f} us" if each[PROCESSOR] else ""] for use, each in figures_by_use(lines).items()])
+         f"{each[PROCESSOR]:,.1f} us" if each[PROCESSOR] else ""] for use, each in figures_by_use(lines).items()
+        if only is None or use in only])
 
 
 def ratios_table(lines: Lines) -> str:

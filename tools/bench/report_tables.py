@@ -4,9 +4,11 @@ import re
 from typing import Any, NamedTuple
 
 from markdown_tables import table, tables_in
-from program_uses import ratios_table, uses_table
+from program_uses import uses_table
 
 MINIMAL_CLIENTS = "driftlock, kernel socket", "driftlock, memif", "driftlock, AF_XDP", "redis", "memcached", "etcd"
+USES_SHOWN = ("C++", "C++, node sleeping", "C++, nowait, polling", "C++, pipelined", "C++ over AF_XDP",
+              "C++ over memif")
 
 
 class Result(NamedTuple):
@@ -38,7 +40,7 @@ def peers(results: list[Result]) -> list[str]:
     lines = results[0].json
     return [table(["service", "acquire, p50", "acquire, p99", "pairs of acquire and release a second"],
                   [row(line) for line in lines if line["service"] in MINIMAL_CLIENTS]),
-            uses_table(lines), ratios_table(lines)]
+            uses_table(lines, USES_SHOWN)]
 
 
 def engine(results: list[Result]) -> list[str]:

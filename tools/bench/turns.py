@@ -41,6 +41,12 @@ def case_cluster(service: Any) -> None:
     service.start_etcd_members({number: f"127.0.0.{number}" for number in (1, 2, 3)})
     service.three_nodes()
     compare("three nodes, us", ["driftlock", "etcd"], LOADS)
+    rounds = [[float(support.run([*turns("driftlock"), name, *LOADS[CALM].split()])) for name in ("new", "1")]
+              for _ in range(int(os.environ.get("ROUNDS", "9")))]
+    new, repeated = (statistics.median(each) for each in zip(*rounds, strict=True))
+    print("", table(["three nodes, us", "new names", "one name", "ratio"],
+                    [[f"a client's first 50 of: {CALM}", f"{new:,.1f}", f"{repeated:,.1f}", f"{new / repeated:.2f}"]]),
+          sep="\n")
 
 
 if __name__ == "__main__":

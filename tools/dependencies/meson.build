@@ -60,9 +60,11 @@ with_tests = svm_dep.found() and gtest_dep.found() and gtest_main_dep.found()
 wanted = get_option('bench').disable_auto_if(meson.is_subproject() or not get_option('studies')).require(
   with_dpdk and with_bpf, error_message: 'it needs -Ddpdk=enabled -Dbpf=enabled')
 nghttp2_dep = dependency('libnghttp2', required: wanted, kwargs: system)
+hiredis_dep = dependency('hiredis', required: wanted, kwargs: system)
 libpq_dep = dependency('libpq', required: wanted, kwargs: system)
 benchmark_dep = dependency('benchmark', required: wanted, kwargs: system)
 if not with_tests
   svm_dep = cpp.find_library('svm', has_headers: 'libsvm/svm.h', required: wanted)
 endif
 with_bench = svm_dep.found() and nghttp2_dep.found() and libpq_dep.found() and benchmark_dep.found()
+with_bench = with_bench and hiredis_dep.found()

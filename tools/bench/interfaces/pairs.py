@@ -1,46 +1,68 @@
-"""Acquire and release from Python, one at a time. Takes the arguments of bench_pairs, and prints its line of JSON."""
+"""Acquire and release from Python, beside redis-py's lock. ../interfaces.py has the protocol.
 
-import argparse
+usage: pairs.py blocking|async
+"""
+
+import asyncio
+import concurrent.futures
 import importlib
-import json
-import pathlib
+import itertools
+import os
 import sys
 import time
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Iterator
+
+driftlock, redis, redis_asyncio = map(importlib.import_module, ("driftlock", "redis", "redis.asyncio"))
+_NUMBERS = itertools.count()
 
 
-def driftlock_acquire(key_file: str) -> Callable[[], Any]:
-    sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "python"))
-    client = importlib.import_module("driftlock").Client("127.0.0.1:4780", key_file=key_file)
-    return lambda: client.lock("python")
+def names_until(end: float, worker: int, kind: str) -> Iterator[str]:
+    while time.perf_counter() < end:
+        yield f"{os.getpid()}/{next(_NUMBERS)}" if kind == "new" else f"worker/{worker}"
 
 
-def redis_acquire(port: int) -> Callable[[], Any]:
-    lock = importlib.import_module("redis").Redis("127.0.0.1", port).lock("python", timeout=30)
-    return lambda: lock.acquire(blocking=False) and lock
+def orders() -> Iterator[tuple[str, list[Iterator[str]], float]]:
+    """The service, each worker's names, and when the round began."""
+    for service, workers, kind, seconds in map(str.split, sys.stdin):
+        began = time.perf_counter()
+        yield service, [names_until(began + float(seconds), each, kind) for each in range(int(workers))], began
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("service", choices=["driftlock", "redis"])
-    parser.add_argument("port", type=int, nargs="?")
-    parser.add_argument("--key-file")
-    parser.add_argument("--seconds", type=float, default=1.0)
-    options, _ = parser.parse_known_args()
-    acquire = redis_acquire(options.port) if options.service == "redis" else driftlock_acquire(options.key_file)
-    took: list[float] = []
-    begin, processor = time.perf_counter(), time.process_time()
-    while (now := time.perf_counter()) < begin + options.seconds:
-        lock = acquire()
-        took.append(time.perf_counter() - now)
-        lock.release()
-        del lock
-    processor = time.process_time() - processor
-    took.sort()
-    print(json.dumps({"pairs_per_second": len(took) / (now - begin), "acquire_p50_us": 1e6 * took[len(took) // 2],
-                      "processor_us_per_pair": 1e6 * processor / len(took)}))
+def serve_blocking() -> None:
+    client, server = driftlock.Client(), redis.Redis()
+    locks = {"driftlock": client.lock, "redis": lambda name: server.lock(name, timeout=30)}
+
+    def work(service: str, names: Iterator[str]) -> int:
+        pairs = 0
+        for name in names:
+            with locks[service](name):
+                pairs += 1
+        return pairs
+
+    with concurrent.futures.ThreadPoolExecutor(64) as pool:
+        for service, workers, began in orders():
+            pairs = sum(pool.map(work, itertools.repeat(service), workers))
+            print(pairs / (time.perf_counter() - began), flush=True)
+
+
+async def serve_async() -> None:
+    client, server = driftlock.Client(), redis_asyncio.Redis()
+    locks = {"driftlock": client.lock_async, "redis": lambda name: server.lock(name, timeout=30)}
+
+    async def work(service: str, names: Iterator[str]) -> int:
+        pairs = 0
+        for name in names:
+            async with locks[service](name):
+                pairs += 1
+        return pairs
+
+    for service, workers, began in orders():
+        pairs = sum(await asyncio.gather(*(work(service, names) for names in workers)))
+        print(pairs / (time.perf_counter() - began), flush=True)
 
 
 if __name__ == "__main__":
-    main()
+    if sys.argv[1] == "async":
+        asyncio.run(serve_async())
+    else:
+        serve_blocking()

@@ -6,7 +6,8 @@
 //   bench_turns SERVICE PORT NAME hold LEASE_S       prints `asks` and `granted BOOTTIME_NS`, and
 //   stays
 //
-// NAME is a number. driftlock is found by its environment variables; LEASE_S is etcd's.
+// NAME is a number, or for driftlock `new`: another name each time. driftlock is found by its
+// environment variables; LEASE_S is etcd's.
 #include <libpq-fe.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -52,8 +53,9 @@ Locker library_locker(const std::string& name) {
   driftlock_lock_options options{};
   options.size = sizeof(options);
   options.wait_ns = DRIFTLOCK_FOREVER;
-  return {[=] {
-            check(driftlock_acquire(client.get(), name.data(), name.size(), &options, lock.get()));
+  return {[=, key = name, count = 0]() mutable {
+            if (name == "new") key = std::to_string(getpid()) + "/" + std::to_string(++count);
+            check(driftlock_acquire(client.get(), key.data(), key.size(), &options, lock.get()));
           },
           [=] { check(driftlock_release(*lock)); }};
 }
