@@ -332,9 +332,12 @@ void Locking::receive_notice(const wire::Reply& reply, const std::uint8_t* recor
   }
   if (reply.op == wire::Op::kStepDown) {
     const HeldLock* held = held_.find(reply.token);
-    if (held != nullptr && wire::as<wire::HoldNotice>(reply).is_taken_back != 0)
-      held->view->take_back();
-    if (held != nullptr && held->view->ask_to_step_down(cause_in(record, records)))
+    if (held == nullptr) return;
+    // A holder that has ignored a request to step down must still hear of an operator's order.
+    const bool is_new_order =
+        wire::as<wire::HoldNotice>(reply).is_taken_back != 0 && !held->view->is_taken_back();
+    if (is_new_order) held->view->take_back();
+    if (held->view->ask_to_step_down(cause_in(record, records)) || is_new_order)
       outcomes_.tell({.kind = EventKind::kStepDown, .token = reply.token});
     return;
   }

@@ -33,6 +33,16 @@ def case_holder_that_goes_on_loses_only_that_lock(service):
     assert order.wait() == 0, order.output
 
 
+def case_holder_that_has_ignored_a_request_to_yield_obeys(service):
+    service.start()
+    job = service.spawn(service.command_line(1, "run", "job", "--", "sh", "-c", "echo runs; sleep 600"))
+    job.wait_for("runs")
+    asking = "--priority 5 --ask-to-yield --wait 300ms -- true".split()
+    assert service.command(1, "run", "job", *asking)[0] == 124
+    service.ask(1, "take-back", "job")
+    assert job.wait() == 123, job.output
+
+
 def case_operator_allows_less_than_the_grace(service):
     service.start()
     options, job = "--term 1s --resume-within 1m --grace 1h".split(), "trap '' TERM; echo runs; sleep 600"
