@@ -96,5 +96,33 @@ def case_neither_an_ended_loop_nor_a_closed_client_leaves_a_descriptor(service: 
     asyncio.run(main())
 
 
+def case_a_wait_in_a_closed_loop_keeps_no_lock(service: Service) -> None:
+    service.start()
+    other = service.client()
+    for client in service.client(), service.client(pure_python=True):
+        first, loop = other.lock("left"), asyncio.new_event_loop()
+        task = loop.create_task(take_turns(client, "left", []))
+        loop.run_until_complete(asyncio.to_thread(until, "it waits", lambda: other.query("left").waiters))
+        loop.close()
+        first.release()
+        other.lock("left", wait=60).release()
+        assert not task.done()
+
+
+def case_a_close_is_no_outage(service: Service) -> None:
+    service.start()
+
+    async def main():
+        client = service.client()
+        async with client.lock_async("own"):  # so the sessions stay open
+            waits = [asyncio.create_task(take_turns(client, "own", [])) for _ in range(20)]
+            await asyncio.to_thread(until, "all wait", lambda: client.query("own").waiters == len(waits))
+            client.close()
+            errors = await asyncio.gather(*waits, return_exceptions=True)
+        assert {type(each) for each in errors} == {driftlock.DriftlockError}, errors
+
+    asyncio.run(main())
+
+
 if __name__ == "__main__":
     run_cases(globals())

@@ -1,9 +1,9 @@
 """Answered: how a thread or a task waits for an operation."""
 
 import asyncio
-import contextlib
 import math
 import threading
+from collections.abc import Callable
 
 from . import clocks, system
 
@@ -24,6 +24,7 @@ class Answered:
         self._gate = threading.Lock()
         self._gate.acquire()
         self._woken: asyncio.Future[None] | None = None
+        self._abandon: Callable[[], object] | None = None
 
     def is_set(self) -> bool:
         return self._is_set
@@ -37,8 +38,11 @@ class Answered:
             return
         if woken.get_loop() is running_loop:
             return _wake(woken)
-        with contextlib.suppress(RuntimeError):  # its loop has ended
+        try:
             woken.get_loop().call_soon_threadsafe(_wake, woken)
+        except RuntimeError:  # its loop is closed
+            if abandon := self._abandon:
+                abandon()
 
     def wait(self, timeout_s: float | None = None) -> bool:
         if not system.SIGNALS_END_WAITS:
@@ -49,7 +53,11 @@ class Answered:
             self._gate.acquire(timeout=-1 if timeout_s is None else min(max(timeout_s, 0), threading.TIMEOUT_MAX))
         return self._is_set
 
-    async def wait_async(self) -> None:
-        self._woken = asyncio.get_running_loop().create_future()
-        if not self._is_set:
-            await self._woken
+    async def wait_async(self, abandon: Callable[[], object] | None = None) -> None:
+        """`abandon` runs if the answer comes after the loop was closed with this task still waiting."""
+        self._abandon, self._woken = abandon, asyncio.get_running_loop().create_future()
+        try:
+            if not self._is_set:
+                await self._woken
+        finally:
+            self._abandon = None

@@ -132,7 +132,7 @@ class Connection:
         self._process = os.getpid()
         self._waiting: dict[int, Answered] = {}
         self._readers: weakref.WeakValueDictionary[int, LoopReader] = weakref.WeakValueDictionary()  # by loop
-        self._ended = False
+        self._is_closing = self._ended = False
         self.thread = threading.Thread(target=self._run, name="driftlock", daemon=True)
         self.thread.start()
 
@@ -141,6 +141,10 @@ class Connection:
             self._library.disconnect(self.pointer)
         if self._bell >= 0:
             self._close_file(self._bell)
+
+    def end_waits(self) -> None:
+        self._is_closing = True
+        library.end_waits(self.pointer)
 
     def end(self) -> None:
         """Its thread closes the sessions, and ends."""
@@ -168,7 +172,7 @@ class Connection:
         if reader is not None:
             reader.waiters += 1
         try:
-            await self._expect(call).wait_async()
+            await self._expect(call).wait_async(lambda: library.free(call))
         finally:
             if reader is not None:
                 reader.waiters -= 1
@@ -182,9 +186,9 @@ class Connection:
         return count
 
     def _outcome(self, call: Call) -> int:
-        if self._ended:
+        if self._ended or ((outcome := library.outcome(call)) == NO_ANSWER and self._is_closing):
             raise DriftlockError("this client is closed")
-        return library.outcome(call)
+        return outcome
 
     def _expect(self, call: Call) -> Answered:
         answered = self._waiting[call.id] = Answered()

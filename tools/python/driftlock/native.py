@@ -128,7 +128,7 @@ class NativeBackend:
         self._blocks = self._connection.may_block
 
     def end_waits(self) -> None:
-        library.end_waits(self._connection.pointer)
+        self._connection.end_waits()
 
     def end(self) -> None:
         self._connection.end()

@@ -85,7 +85,7 @@ class PureBackend:
     async def lock_async(self, request: LockRequest, wrap: Wrap) -> Lock:
         operation, grant = self._acquire(request)
         try:
-            await self._start(operation, shares=[grant.hold]).wait_async()
+            await self._start(operation, shares=[grant.hold]).wait_async(grant.hold.give_up)
             self._check(operation, repr(request.key))
             return wrap(grant, _name_grant(grant, request, operation))
         except BaseException:
