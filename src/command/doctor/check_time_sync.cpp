@@ -108,7 +108,8 @@ void check_kernel(const Site& site, const std::vector<std::string>& keepers,
          "the kernel's clock is not synchronized" +
              (keepers.empty() ? std::string(", and no NTP or PTP daemon sets it")
                               : ", although " + keepers.front() + " runs"),
-         trusted ? "its times mean nothing to other machines (clock.trust_unsynchronized is set)"
+         trusted ? "its times mean nothing to other machines (clock.trust_unsynchronized is set); "
+                   "chronyd or ptp4l would give a measured, and usually narrower, bound"
                  : "the node says LOST and grants nothing",
          keepers.empty()
              ? std::vector<std::string>{"apt-get install -y chrony",

@@ -153,6 +153,7 @@ void Acceptance::try_locks(const PrivateNode& node, const Signals& signals) {
                            settings_.duration_ns, settings_.timeout_ns},
                           signals)
                : key.error();
+  if (Signals::ending_signal() != 0) return;
   const Result<NodeAccount> account = ask_for_account(node, settings_);
   if (!account.ok())
     return add({{"node", Level::kError, "the node does not answer", account.error().message}});

@@ -103,13 +103,17 @@ void SharedInterface::take_new_socket() {
 Error SharedInterface::explained(const Error& error) const {
   if (!device_.is_af_xdp()) return error;
   if (const int mtu = mtu_of(name()).value_or(0); mtu > kUsualMtu) {
-    return Error{name() + " takes no XDP program at an MTU of " + std::to_string(mtu) +
-                 ": lower it by `ip link set " + name() + " mtu 1500`, or use `net_af_packet0` (" +
-                 error.message + ")"};
+    return Error{
+        name() + " takes no XDP program at an MTU of " + std::to_string(mtu) +
+        ": lower it by `ip link set " + name() +
+        " mtu 1500`, on a veth at both ends, or set port.device to `net_af_packet0,iface=" +
+        name() + "` (" + error.message + ")"};
   }
-  return Error{error.message +
-               "; another AF_XDP socket may have the queue (`ss --xdp -a`), port.buffers may be "
-               "below 4096, or the process may not lock memory (CAP_IPC_LOCK)"};
+  return Error{
+      error.message +
+      (driver_of(name()) == "veth" ? "; the MTU of the veth's other end may be too large" : "") +
+      "; another AF_XDP socket may have the queue (`ss --xdp -a`), port.buffers may be "
+      "below 4096, or the process may not lock memory (CAP_IPC_LOCK)"};
 }
 
 void SharedInterface::steer(const DpdkPortOptions& options, Ports& ports) {

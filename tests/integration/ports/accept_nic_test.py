@@ -131,7 +131,9 @@ def case_an_interrupted_trial_restores_the_interface(network):
     changed.read_text()
     assert "xdp" in state_of(network, veth.left)
     trial.process.send_signal(signal.SIGTERM)
-    has(trial.report(128 + signal.SIGTERM), "was interrupted", "had changed, and are restored", "info ended")
+    report = trial.report(128 + signal.SIGTERM)
+    has(report, "was interrupted", "had changed, and are restored", "info ended")
+    assert "of the peer has reached" not in report, report
     assert state_of(network, veth.left) == before
 
 
