@@ -57,6 +57,21 @@ std::optional<SearchSettings> read_as_printed(const SearchSettings& settings) {
   return read;
 }
 
+// Nobody can guess the suffix of an item's key.
+std::optional<SearchSettings> read_as_item(SearchSettings settings) {
+  const std::string name = settings.key;
+  const std::size_t comma = name.rfind(',');
+  if (comma == 0 || comma >= name.size() - 1 || name.size() > kItemNameBytesMax + 1 ||
+      ItemKey::parse(name))
+    return std::nullopt;
+  const std::string_view pool = std::string_view(name).substr(0, comma);
+  const std::string_view item = std::string_view(name).substr(comma + 1);
+  const LockKey pool_key{settings.namespace_id,
+                         {reinterpret_cast<const std::uint8_t*>(pool.data()), pool.size()}};
+  settings.key = ItemKey{pool, item, suffix_of_item(pool_key, item)}.text().view();
+  return settings;
+}
+
 void keep_limits(const admin::Listing& earlier, admin::Listing& later) {
   later.truncated = later.truncated || earlier.truncated;
   if (later.incomplete.empty()) later.incomplete = earlier.incomplete;
@@ -90,6 +105,9 @@ std::vector<SearchSettings> readings_of(const SearchSettings& settings) {
   for (SearchSettings reading : std::vector(readings)) {
     const std::string name = unescaped(reading.key);
     if (std::exchange(reading.key, name) != name) readings.push_back(reading);
+  }
+  for (const SearchSettings& reading : std::vector(readings)) {
+    if (const std::optional<SearchSettings> item = read_as_item(reading)) readings.push_back(*item);
   }
   return readings;
 }

@@ -49,6 +49,11 @@ Result<admin::ListedClaimant> find_waiter(const admin::Holders& answer,
   std::vector<admin::Waiter> called = all;
   std::erase_if(called, [&](const admin::Waiter& each) { return !is_called(each, candidate); });
   const std::string name = printable(candidate);
+  for (const admin::ShownLock& each : answer.locks) {
+    for (const admin::Holder& holder : each.holders) {
+      if (called.empty() && is_called(holder, candidate)) return Error{name + " holds it already"};
+    }
+  }
   if (called.empty())
     return Error{name + " does not wait for the lock; " +
                  (all.empty() ? "nobody does" : "these do:") + list_waiters(all)};

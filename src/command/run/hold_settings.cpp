@@ -144,6 +144,10 @@ Status check_job_options(const HoldSettings& settings) {
     return Error{"--cut-off and --children leave exclude each other"};
   if (settings.check_every_ns < 10 * kMillisecond || settings.check_every_ns > 3600 * kSecond)
     return Error{"--check-every is 10ms to 1h"};
+  if (const HoldSettings usual;
+      settings.check.empty() && (settings.check_every_ns != usual.check_every_ns ||
+                                 settings.check_start_ns != usual.check_start_ns))
+    return Error{"--check-every and --check-start need --check"};
   if (!settings.check.empty() && settings.step_down_signal == 0)
     return Error{"--check and --step-down none exclude each other"};
   std::error_code absent;

@@ -80,7 +80,7 @@ def case_holder_stays_unless_the_candidate_can_follow(service):
         os.kill(int(child), signal.SIGSTOP)
     stopped.send_signal(signal.SIGSTOP)
     until("a stopped candidate leaves", lambda: all(each["text"] != "d" for each in election.claimants()))
-    for name, why in ("nobody", "does not wait"), ("a", "does not wait"), ("c", "cannot be next"), ("", "not wait"):
+    for name, why in ("nobody", "does not wait"), ("a", "holds it"), ("c", "cannot be next"), ("", "not wait"):
         code, said = election.switch_to(name)
         assert code != 0 and "stays with its holder" in said and why in said, said
     assert len(election.lines()) == 1

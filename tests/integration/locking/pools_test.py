@@ -141,6 +141,17 @@ def case_an_item_is_an_ordinary_lock(service):
         assert service.command(1, "run", "p", *words, "--", "true")[0] == 2, words
 
 
+def case_an_operator_need_not_know_the_suffix_of_an_item(service):
+    service.start()
+    job = service.spawn(service.command_line(1, *"run gpus --any-of 3 -- sh -c".split(), "echo runs; sleep 600"))
+    job.wait_for("runs")
+    assert [lock["item"] for lock in service.ask(1, "holders", "gpus,3")["locks"]] == ["3"]
+    assert not service.ask(1, "holders", "gpus,4")["locks"]
+    service.ask(1, "take-back", "gpus,3")
+    assert job.wait() == 123, job.output
+    assert [hold["item"] for hold in service.ask(1, "history", "gpus,3")["holds"]] == ["3"]
+
+
 def case_a_job_uses_its_item_and_does_not_wait_for_itself(service):
     service.start()
     outer, own = ("run", "p", "--any-of", "0", "--"), " ".join(service.command_line(1))
