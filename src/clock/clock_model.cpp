@@ -171,8 +171,9 @@ void ClockModel::bound(std::uint64_t ticks, const Interval& sample, SampleVerdic
       std::fabs(estimator_.innovation_ns()) <= 2.0 * static_cast<double>(sample.half_width());
   counts_.suspicious += agrees && !doubted ? 0 : 1;
   counts_.contradictions += agrees ? 0 : 1;
-  if (unproven_ != 0 && agrees &&
-      doubted) {  // the forecast knows better than a bound that has grown wide
+  // The forecast knows better than a bound that has grown wide. But once the clock is LOST, the
+  // forecast may rest on a source that has drifted away, and must not delay the recovery.
+  if (unproven_ != 0 && agrees && doubted && known.half_width() <= options_.lost_half_width_ns) {
     contradicted_ = 0;
     return;
   }

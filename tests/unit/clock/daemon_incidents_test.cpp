@@ -332,6 +332,10 @@ TEST(DaemonIncidents, AHoldoverAfterUnprovenSamplesKeepsTheLearnedRate) {
   Incidents(134202279, Keepers::kSuspect).run();
 }
 
+TEST(DaemonIncidents, AForecastFromADriftingSourceDelaysNoRecovery) {
+  Incidents(135005781, Keepers::kSuspect).run();
+}
+
 TEST(DaemonIncidents, RoughSamplesEndNoDispute) {
   Incidents(280100849).run();
   Incidents(280101347).run();
