@@ -57,7 +57,8 @@ def check(service, journal, client, number):
         assert not journal.count(lock, "begin") and expected in worker.log.read_text(), worker.log.read_text()
     else:
         server, namespace, client_id = expected
-        holders = service.client(server, namespace=namespace).query(lock).claimants
+        with service.client(server, namespace=namespace, patience=60) as observer:
+            holders = observer.query(lock).claimants
         assert [each.client_id for each in holders] == [client_id], (holders, worker.log.read_text())
     worker.kill()
 

@@ -103,12 +103,12 @@ def keys_interrupt(bench):
 
 def keys_suspend(bench):
     """Ctrl-Z and fg: the lock stays held for longer than a lease, and the command goes on."""
-    command = """"$D" run z --term 1s -- sh -c 'echo ready; read line; echo got-$line'"""
+    command = """"$D" run z --term 4s -- sh -c 'echo ready; read line; echo got-$line'"""
     terminal = Terminal(bench, command, interactive=True)
     terminal.read_until("ready\r")
     terminal.type("\x1a")
     terminal.read_until("Stopped")
-    time.sleep(3)
+    time.sleep(6)
     bench.call("run", "z", "--try", "--", "true", code=124)
     terminal.type("fg\n")
     terminal.type("word\n")
@@ -155,7 +155,7 @@ def ends_with_its_supervisor(bench):
     """Whichever of the two processes is killed outright."""
     script = "setsid sleep 300 & sleep 300 | cat; true"
     for victim in ("front", "keeper"):
-        with bench.client("run", "v", "--term", "2s", "--", "sh", "-c", f"echo ready; {script}") as running:
+        with bench.client("run", "v", "--term", "4s", "--", "sh", "-c", f"echo ready; {script}") as running:
             running.wait_for("ready")
             until("all of it runs", lambda: len(below(keeper_of(running.pid))) >= 5)  # noqa: B023
             keeper, *job = below(keeper_of(running.pid))
@@ -195,7 +195,7 @@ def is_process_one(bench):
     if os.geteuid() != 0 or shutil.which("unshare") is None:
         print("process 1: skipped, it takes root and unshare")
         return
-    script = "(sleep 0.1 &) ; sleep 0.5; grep -l '^State:.Z' /proc/[0-9]*/status; exit 7"
+    script = "orphan=$(sleep 0.1 >&- & echo $!); while [ -e /proc/$orphan ]; do sleep 0.1; done; exit 7"
     ended = subprocess.run(["unshare", "--pid", "--fork", "--mount-proc", COMMAND, "run", "c", "--", "sh", "-c",
                             script], capture_output=True, text=True, timeout=PATIENCE_S, check=False,
                            env={**os.environ, **bench.environment})
@@ -270,7 +270,7 @@ def removes_what_a_killed_run_has_left(bench):
 
 
 def keeps_the_lock_delay_after_a_longest_hold(bench):
-    with bench.client("run", "delayed", "--hold-max", "300ms", "--lock-delay", "60s", "--", "sh", "-c",
+    with bench.client("run", "delayed", "--hold-max", "2s", "--lock-delay", "60s", "--", "sh", "-c",
                       "echo child $$; exec sleep 300") as running:
         child = int(running.wait_for(r"child (\d+)")[1])
         until("the command is stopped", lambda: not runs(child))
@@ -316,7 +316,7 @@ def leads_again(bench):
     """`lead` stands again where the lease was lost, and ends with its command."""
     state = os.path.join(bench.folder, "lead")
     script = f"test -e {state} && exit 3; touch {state}; echo leads; exec sleep 300"
-    with bench.client("lead", "boss", "--term", "1s", "--", "sh", "-c", script) as leader:
+    with bench.client("lead", "boss", "--term", "4s", "--", "sh", "-c", script) as leader:
         leader.wait_for("leads")
         bench.call("force-release", "--now", "boss")
         assert leader._process.wait(timeout=PATIENCE_S) == 3, leader.output  # pylint: disable=protected-access
