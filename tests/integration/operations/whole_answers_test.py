@@ -120,8 +120,9 @@ def case_a_run_that_has_lost_its_lease_does_not_end_as_released(service: Service
          "add rule inet deaf in udp sport 4780 drop"])
     assert job.wait() == 123, job.output
     run(["nft", "delete table inet deaf"])
-    hold = until("it has ended", lambda: [each for each in service.ask(1, "history", "job")["holds"] if "ended" in each])
-    assert (hold[0]["state"], hold[0].get("reason")) == ("expired", "given_up"), hold
+    until("it has ended", lambda: "ended" in service.ask(1, "history", "job")["holds"][0])
+    hold, = service.ask(1, "history", "job")["holds"]
+    assert (hold["state"], hold.get("reason")) == ("expired", "given_up"), hold
 
 
 if __name__ == "__main__":

@@ -36,7 +36,8 @@ final class Pairs {
   private Void inRedis(Supplier<String> names) throws IOException {
     try (Socket socket = new Socket("127.0.0.1", 6379)) {
       socket.setTcpNoDelay(true);
-      BufferedReader answers = new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
+      BufferedReader answers =
+          new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
       String unlock = "EVALSHA " + System.getenv("UNLOCK_SCRIPT") + " 1 ";
       for (; goesOn(); pairs.incrementAndGet()) {
         String claim = names.get() + " " + PREFIX;
@@ -60,7 +61,8 @@ final class Pairs {
   }
 
   private CompletableFuture<Void> chained(Supplier<String> names, CompletableFuture<Void> ended) {
-    CLIENT.acquireAsync(names.get(), LockOptions.EXCLUSIVE).thenCompose(Lease::closeAsync).whenComplete((none, error) -> {
+    CompletableFuture<Lease> granted = CLIENT.acquireAsync(names.get(), LockOptions.EXCLUSIVE);
+    granted.thenCompose(Lease::closeAsync).whenComplete((none, error) -> {
       pairs.incrementAndGet();
       if (error != null) {
         ended.completeExceptionally(error);

@@ -45,4 +45,4 @@ class Bag {
   }
 }
 
-module.exports = { Bag };
+exports.Bag = Bag;

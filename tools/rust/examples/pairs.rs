@@ -78,8 +78,10 @@ fn in_tasks(client: &Client, workers: Vec<impl Iterator<Item = String>>) -> usiz
 
 fn in_threads<T: Send>(workers: Vec<T>, work: impl Fn(T) -> usize + Sync) -> usize {
     thread::scope(|scope| {
-        let spawn = |names| scope.spawn(|| work(names));
-        let threads: Vec<_> = workers.into_iter().map(spawn).collect();
+        let mut threads = Vec::new();
+        for names in workers {
+            threads.push(scope.spawn(|| work(names)));
+        }
         threads.into_iter().map(|each| each.join().unwrap()).sum()
     })
 }
