@@ -19,14 +19,34 @@ Pools::Pools(Ledger& ledger, Authority& authority, Ranks& ranks, std::pmr::memor
       texts_(ledger.options.item_lists_max, memory),
       wishes_(ledger.locks.claims_max(), memory) {}
 
+bool Pools::is_latest(const LockKey& pool) const {
+  return latest_ != kNoList && lists_[latest_].namespace_id == pool.namespace_id &&
+         texts_[latest_].pool.view() == as_text(pool.key);
+}
+
+std::optional<ItemList> Pools::read_list(const LockKey& pool, std::string_view bytes) const {
+  if (is_latest(pool)) {
+    const ItemList latest = items_of(latest_);
+    if (latest.is_all_of(bytes)) return latest;
+  }
+  return ItemList::check(bytes, pool.key.size());
+}
+
+std::uint32_t Pools::find_pool(const LockKey& name) const {
+  if (is_latest(name) && has_waiters(latest_)) return lists_[latest_].pool;
+  return ledger_.locks.find(ledger_.locks.hash(name), name);
+}
+
 Pools::ListId Pools::list_for(const LockKey& pool, const ItemList& items) {
+  if (latest_ != kNoList && items.bytes().data() == items_of(latest_).bytes().data())
+    return latest_;
   const std::span bytes(reinterpret_cast<const std::uint8_t*>(items.bytes().data()),
                         items.bytes().size());
   const std::uint64_t digest = ledger_.locks.hash({pool.namespace_id, bytes});
   for (ListId id = 0; id < static_cast<ListId>(lists_.size()); ++id) {
     if (lists_[id].digest == digest && lists_[id].namespace_id == pool.namespace_id &&
         texts_[id].pool.view() == as_text(pool.key) && texts_[id].items.view() == items.bytes())
-      return id;
+      return latest_ = id;
   }
   for (std::size_t left = lists_.size(); left > 0; --left) {
     const ListId id = replaced_ = static_cast<ListId>((replaced_ + 1U) % lists_.size());
@@ -37,7 +57,7 @@ Pools::ListId Pools::list_for(const LockKey& pool, const ItemList& items) {
     texts_[id].pool.assign(as_text(pool.key));
     texts_[id].items.assign(items.bytes());
     std::fill_n(texts_[id].suffixes.begin(), items.size(), 0);
-    return id;
+    return latest_ = id;
   }
   return kNoList;
 }
@@ -136,7 +156,7 @@ bool Pools::offer(std::uint32_t lock, const ClockReading& now) {
   const std::optional<ItemKey> parts = ItemKey::parse(as_text(name.key));
   if (!parts) return false;
   const LockKey pool_name{name.namespace_id, name.key.first(parts->pool.size())};
-  const std::uint32_t pool = locks.find(locks.hash(pool_name), pool_name);
+  const std::uint32_t pool = find_pool(pool_name);
   if (pool == kNil || !ledger_.is_pool(pool) || !locks.has_waiters(pool)) return false;
   if (locks.lock(lock).permits_max != kRwPermits ||
       authority_.ownership.may_grant(now, lock) != wire::Status::kOk) {

@@ -36,11 +36,18 @@ class Pools {
 
   Pools(Ledger& ledger, Authority& authority, Ranks& ranks, std::pmr::memory_resource* memory);
 
+  // Like ItemList::check(). Most requests repeat the latest list, which needs no check.
+  [[nodiscard]] std::optional<ItemList> read_list(const LockKey& pool,
+                                                  std::string_view bytes) const;
+  // The lock of that name, or kNil. It is quickest for the pool of the latest list.
+  [[nodiscard]] std::uint32_t find_pool(const LockKey& name) const;
   // Valid until the next call, or while it has waiters. kNoList if all lists have waiters.
   [[nodiscard]] ListId list_for(const LockKey& pool, const ItemList& items);
   // Whether the list may get a waiter. One namespace gets half of all lists.
   [[nodiscard]] bool may_wait(ListId list) const;
   [[nodiscard]] bool has_waiters(ListId list) const { return lists_[list].waiters != 0; }
+  // The record of its queue. Only while it has waiters.
+  [[nodiscard]] std::uint32_t pool_of(ListId list) const { return lists_[list].pool; }
   [[nodiscard]] FreeItem find_free(ListId list, const ClockReading& now);
 
   void begin_wait(std::uint32_t waiter, const Wish& wish);
@@ -86,6 +93,7 @@ class Pools {
   };
 
   [[nodiscard]] ItemList items_of(ListId list) const { return ItemList(texts_[list].items.view()); }
+  [[nodiscard]] bool is_latest(const LockKey& pool) const;
   [[nodiscard]] KeyText key_at(ListId list, std::uint16_t index) const;
   [[nodiscard]] std::uint32_t find(ListId list, const KeyText& key) const;
   std::uint16_t suffix_at(ListId list, std::uint16_t index);
@@ -99,6 +107,7 @@ class Pools {
   std::pmr::vector<ListText> texts_;
   std::pmr::vector<Wish> wishes_;  // by pooled claim
   ListId replaced_ = 0;
+  ListId latest_ = kNoList;  // that a request has named
 };
 
 }  // namespace driftlock

@@ -91,15 +91,19 @@ std::optional<ItemKey> ItemKey::parse(std::string_view key) {
   if (key.size() <= kItemSuffixBytes || key[end] != '~') return std::nullopt;
   const std::size_t comma = key.rfind(',');
   if (comma == 0 || comma >= end - 1) return std::nullopt;
-  ItemKey parsed{key.substr(0, comma), key.substr(comma + 1, end - comma - 1)};
-  for (const char digit : key.substr(end + 1)) {
+  unsigned suffix = 0;
+  bool is_hex = true;
+  for (std::size_t at = end + 1; at < end + kItemSuffixBytes; ++at) {
     // A branch between digits and letters could not be predicted.
-    const auto byte = static_cast<unsigned char>(digit);
+    const auto byte = static_cast<unsigned char>(key[at]);
     const unsigned value = (byte + 9U * (byte >> 6U)) % 16;
-    if (kHexDigits[value] != digit) return std::nullopt;
-    parsed.suffix = static_cast<std::uint16_t>(16 * parsed.suffix + value);
+    is_hex &= kHexDigits[value] == key[at];
+    suffix = 16 * suffix + value;
   }
-  return parsed;
+  if (!is_hex) return std::nullopt;
+  return std::optional<ItemKey>(std::in_place, std::string_view(key.data(), comma),
+                                std::string_view(&key[comma + 1], end - comma - 1),
+                                static_cast<std::uint16_t>(suffix));
 }
 
 KeyText ItemKey::text() const {
@@ -163,6 +167,13 @@ std::optional<ItemList> ItemList::check(std::string_view bytes, std::size_t pool
   bytes.remove_suffix(rest.size());
   const bool fits = count <= wire::kItemsMax && bytes.size() <= kItemListBytesMax;
   return count != 0 && fits ? std::optional(ItemList(bytes)) : std::nullopt;
+}
+
+bool ItemList::is_all_of(std::string_view bytes) const {
+  if (!bytes.starts_with(bytes_)) return false;
+  bytes.remove_prefix(bytes_.size());
+  NumberedRun further;
+  return !take_item_run(bytes, further);
 }
 
 std::size_t ItemList::size() const {

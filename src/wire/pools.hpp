@@ -53,6 +53,8 @@ class ItemList {
 
   explicit ItemList(std::string_view checked) : bytes_(checked) {}
   [[nodiscard]] std::string_view bytes() const { return bytes_; }
+  // Whether a request's bytes have this list, and then no further run.
+  [[nodiscard]] bool is_all_of(std::string_view bytes) const;
   [[nodiscard]] std::size_t size() const;
   [[nodiscard]] KeyText at(std::size_t index) const;  // empty past the end
   [[nodiscard]] std::optional<std::uint16_t> index_of(std::string_view item) const;

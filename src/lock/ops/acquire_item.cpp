@@ -8,7 +8,7 @@ using wire::Status;
 void LockOperations::acquire_item(std::uint32_t session, const wire::AcquireItemRequest& request,
                                   std::span<const std::uint8_t> body, RequestSlot& slot,
                                   const ClockReading& now) {
-  const auto items = ItemList::check(as_text(body.subspan(1)), request.key_length);
+  const auto items = claims_.pools.read_list(lock_named_by(request), as_text(body.subspan(1)));
   if (!items || request.mode != wire::Mode::kExclusive ||
       (request.flags & (wire::kTakeOver | wire::kResizes)) != 0) {
     slot.status = Status::kBadRequest;
@@ -34,7 +34,7 @@ void LockOperations::acquire_item(std::uint32_t session, const wire::AcquireItem
 void LockOperations::choose_item(const Asked& asked, const ItemList& items, RequestSlot& slot,
                                  const ClockReading& now) {
   const LockKey name = lock_named_by(asked.request);
-  const std::uint32_t pool = ledger_.locks.find(asked.key_hash, name);
+  const std::uint32_t pool = claims_.pools.find_pool(name);
   if (pool != kNil && !ledger_.is_pool(pool)) {
     slot.status = Status::kModeConflict;
     slot.lock_size = ledger_.locks.lock(pool).permits_max;
@@ -79,8 +79,11 @@ void LockOperations::wait_for_item(Asked asked, Pools::ListId list, bool is_unse
     slot.status = Status::kQuota;
     return;
   }
-  const std::uint32_t pool = ledger_.find_or_create(asked.key_hash, lock_named_by(asked.request),
-                                                    kPoolPermits, slot.status);
+  const std::uint32_t pool =
+      claims_.pools.has_waiters(list)
+          ? claims_.pools.pool_of(list)
+          : ledger_.find_or_create(asked.key_hash, lock_named_by(asked.request), kPoolPermits,
+                                   slot.status);
   if (pool == kNil) return;
   const Pools::Wish wish{.list = list};
   asked.wish = &wish;

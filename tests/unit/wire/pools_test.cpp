@@ -27,6 +27,15 @@ TEST(ItemList, GivesBackEachItemOnceInItsOrder) {
     EXPECT_FALSE(list.index_of(absent)) << absent;
 }
 
+TEST(ItemList, IsNotAllOfALongerOrAnotherList) {
+  const std::string bytes = ItemList::encode("pool", {"a"}).value();
+  const ItemList list(bytes);
+  EXPECT_TRUE(list.is_all_of(bytes));
+  EXPECT_TRUE(list.is_all_of(bytes + std::string(9, '\0')));
+  EXPECT_FALSE(list.is_all_of(ItemList::encode("pool", {"a", "b"}).value()));
+  EXPECT_FALSE(list.is_all_of(ItemList::encode("pool", {"b"}).value()));
+}
+
 TEST(ItemList, NumberedItemsTakeNoRoom) {
   std::vector<std::string> items(wire::kItemsMax);
   for (std::size_t i = 0; i < wire::kItemsMax; ++i) items[i] = std::format("shard-{}", i);
