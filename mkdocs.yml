@@ -63,7 +63,6 @@ nav:
       - Building and packaging: building.md
       - Protocol: protocol.md
       - Compatibility: compatibility.md
-      - Releases: releases.md
       - Changelog: CHANGELOG.md
       - Performance: performance.md
       - Measurements: measurements.md
