@@ -116,6 +116,9 @@ foreach language, seeds : {'python': ['2', '10'], 'go': ['4', '30']}
     test('_'.join(suite, language, 'ranks'), find_program('python3'),
       args: cores + ['--mix', '--ranks', '--seeds', seeds[size]], suite: suite, timeout: 900)
   endforeach
+  # With Python's core, the chosen wait is one for any item of a pool, and it times out.
+  test('sim_@0@_chosen_item_wait_ends'.format(language), find_program('python3'),
+    args: cores + ['--ranks', '--seed', '89014001', '--faults', 'all'], suite: 'sim', timeout: 900)
   # The snapshot is taken while the node is down, so both copies open a session afterwards.
   test('sim_@0@_copies_without_a_session'.format(language), find_program('python3'),
     args: cores + ['--copies', '--seed', '761', '--faults', 'all'], suite: 'sim', timeout: 900)

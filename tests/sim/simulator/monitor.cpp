@@ -336,6 +336,7 @@ void Monitor::see_final(std::uint64_t session, Asked& asked, const Reply& reply)
   if (asked.queued && request.op == Op::kAcquire) {
     asked.members.front().key->waiting.erase(asked.arrival);
     if (asked.members.front().key->chosen == session) asked.members.front().key->chosen = 0;
+    if (asked.pool != nullptr) end_choice_at_items(session, *asked.pool);
   }
   if (reply.status == Status::kParked) {
     asked.queued_ns = events_.now_ns();

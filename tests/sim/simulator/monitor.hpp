@@ -199,6 +199,7 @@ class Monitor {
   // monitor_ranks.cpp
   void note_rank(Asked& asked, std::span<const std::uint8_t> records);
   void see_item(Asked& asked, const wire::Reply& reply);
+  void end_choice_at_items(std::uint64_t session, const Key& pool);
   void check_priorities(const Granted& granted);
   void check_pool_order(const Granted& granted);
   void check_yield(std::uint64_t session, std::uint64_t token);

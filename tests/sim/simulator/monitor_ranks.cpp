@@ -62,6 +62,14 @@ void Monitor::choose_a_waiter(std::uint64_t random,
   ++totals_.switch_overs;
 }
 
+// The engine chooses a session's first wait, which may have come to the item from its pool.
+void Monitor::end_choice_at_items(std::uint64_t session, const Key& pool) {
+  for (auto& [name, key] : keys_) {
+    const std::optional<ItemKey> item = ItemKey::parse(key.name);
+    if (key.chosen == session && item && item->pool == pool.name) key.chosen = 0;
+  }
+}
+
 void Monitor::check_priorities(const Granted& granted) {
   const Asked& asked = *granted.asked;
   Key& key = *granted.member->key;
