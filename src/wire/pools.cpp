@@ -101,7 +101,7 @@ std::optional<ItemKey> ItemKey::parse(std::string_view key) {
     suffix = 16 * suffix + value;
   }
   if (!is_hex) return std::nullopt;
-  return std::optional<ItemKey>(std::in_place, std::string_view(key.data(), comma),
+  return std::optional<ItemKey>(std::in_place, key.substr(0, comma),
                                 std::string_view(&key[comma + 1], end - comma - 1),
                                 static_cast<std::uint16_t>(suffix));
 }
