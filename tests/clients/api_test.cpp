@@ -412,6 +412,7 @@ TEST_F(Api, ALoopGetsItsCallbacksAndTheLibraryStepsInIfItStops) {
   }
   ASSERT_EQ(driftlock_loop_receive(client), 1);  // and it never sends
   EXPECT_NE(LoopGrant(client).called.get(), std::this_thread::get_id());
+  driftlock_work_abandon(client);  // the last release may be under way
   driftlock_close(client);
   EXPECT_EQ(driftlock_loop_receive(client), 0);
 }
