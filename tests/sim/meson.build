@@ -51,6 +51,7 @@ foreach name, options : {
   'reader_enters_a_cancelled_write': '--seed 1106855 --faults replay,partition,clock-drift --duration 4 --often 2 --wrong-reboots',
   'pushes_take_several_bursts': '--seed 334 --faults reorder,replay,etcd-slow,leap-second --duration 2 --often 4 --clients 100 --nodes 5 --keys 300',
   'session_id_repeats_after_a_lost_state': '--seed 73001972 --faults all --duration 20 --lose-state',
+  'chosen_wait_is_parked': '--seed 90022041 --faults all --ranks',
   'item_waits_for_the_disk': '--seed 17 --faults all --ranks',
   'short_wait_over_a_step_back_under_a_wide_bound': '--seed 85202604 --faults all --ranks --advances --predict act --kept-locks',
   'early_grant_with_a_value_is_revoked': '--seed 85200051 --faults all --ranks --advances --predict act --kept-locks',

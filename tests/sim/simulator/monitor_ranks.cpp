@@ -57,7 +57,14 @@ void Monitor::choose_a_waiter(std::uint64_t random,
   if (key.waiting.empty()) return;
   const Asked& last = *key.waiting.rbegin()->second;
   if (!choose({last.request.namespace_id, last.request.key_bytes()}, last.session)) return;
-  key.once_chosen.insert(key.chosen = last.session);
+  key.once_chosen.insert(last.session);
+  // The engine chooses a session's first wait. If that is a parked one, no datagram tells its end.
+  const bool is_parked_too = std::ranges::any_of(places_, [&](const auto& entry) {
+    const Asked* const parked = entry.second;
+    return parked != nullptr && parked->session == last.session &&
+           parked->members.front().key == &key;
+  });
+  key.chosen = is_parked_too ? 0 : last.session;
   for (auto& [arrival, waiter] : key.waiting) waiter->ahead += 2;
   ++totals_.switch_overs;
 }
