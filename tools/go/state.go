@@ -118,15 +118,24 @@ type LockInUse struct {
 	IsKept bool
 }
 
+const newMapPause = 50 * time.Millisecond // the time to fetch it
+
 // List returns the locks in use in this client's namespace whose names begin with prefix, sorted by name.
 func (c *Client) List(ctx context.Context, prefix string) ([]LockInUse, error) {
 	wanted := []claim{{namespace: c.config.Namespace, key: prefix[:least(int64(len(prefix)), keyBytesMax)]}}
 	// If an owner is silent, its slots may get another. Then all are asked again.
 	left, patience := c.config.Timeout, time.Duration(least(int64(time.Second), int64(c.config.Timeout)))
 	byName, err := c.askOwners(ctx, wanted, patience)
-	for ctx.Err() == nil && errors.Is(err, ErrNoAnswer) && patience < left {
-		left -= patience
-		patience = time.Duration(least(int64(2*patience), int64(left)))
+	for ctx.Err() == nil {
+		if errors.Is(err, statusMoving) && newMapPause < left {
+			left -= newMapPause
+			time.Sleep(newMapPause)
+		} else if errors.Is(err, ErrNoAnswer) && patience < left {
+			left -= patience
+			patience = time.Duration(least(int64(2*patience), int64(left)))
+		} else {
+			break
+		}
 		byName, err = c.askOwners(ctx, wanted, patience)
 	}
 	if err != nil {
@@ -153,14 +162,17 @@ func (c *Client) askOwners(ctx context.Context, wanted []claim, patience time.Du
 		}
 		return ErrNoAnswer
 	}
-	byName, owners := map[string]LockInUse{}, []netip.AddrPort(nil)
+	byName, owners, version := map[string]LockInUse{}, []netip.AddrPort(nil), uint32(0)
 	err := ask(&operation{op: opQuery, claims: []claim{{namespace: c.config.Namespace, key: "-"}}},
-		func() { owners = append(owners, c.core.router.slots.serving...) })
+		func() { owners, version = append(owners, c.core.router.slots.serving...), c.core.router.slots.version })
 	for i := 0; i < len(owners) && err == nil; i++ {
 		for page, goesOn := uint64(0), true; goesOn; goesOn = page != 0 {
 			o := &operation{op: opList, claims: wanted, argument: page, node: owners[i]}
 			if err = ask(o, nil); err != nil {
 				break
+			}
+			if version != 0 && o.reply.mapVersion != version { // a slot may have moved to an owner that was asked before
+				return nil, statusMoving
 			}
 			readListed(o.reply.body, byName)
 			page = decodeListReply(o.reply.record[:]).nextPage

@@ -10,6 +10,18 @@ namespace driftlock {
 
 static_assert(offsetof(wire::HeldReply, next_page) == offsetof(wire::ListReply, next_page));
 
+namespace {
+
+constexpr int kNewMapsMax = 32;
+
+// If owners answer by different maps, a slot may have moved to one that was asked before.
+void refuse_under_another_map(wire::Reply& page, std::uint32_t map_version) {
+  if (page.status == wire::Status::kOk && map_version != 0 && page.map_version != map_version)
+    page.status = wire::Status::kMoving;
+}
+
+}  // namespace
+
 Status Client::ask_owners(client::Operation operation,
                           const std::function<void(const Completion&)>& read) {
   const Nanoseconds deadline = saturating_add(clock_->local_ns(), options_.patience_ns);
@@ -23,6 +35,7 @@ Status Client::ask_owners(client::Operation operation,
              stopping_;
     });
     const std::vector<Endpoint> owners = core_.owners();
+    const std::uint32_t map_version = core_.map_version();
     lock.unlock();
     std::vector<Completion> pages;
     for (const Endpoint& owner : owners) {
@@ -31,7 +44,8 @@ Status Client::ask_owners(client::Operation operation,
       do {
         Result<Completion> answer = call(asked);
         if (!answer.ok()) return answer.error();
-        const wire::Reply& reply = pages.emplace_back(std::move(answer).value()).reply;
+        wire::Reply& reply = pages.emplace_back(std::move(answer).value()).reply;
+        refuse_under_another_map(reply, map_version);
         if (reply.status != wire::Status::kOk) return pages;
         asked.page_from = wire::as<wire::HeldReply>(reply).next_page;
       } while (asked.page_from != 0);
@@ -43,9 +57,13 @@ Status Client::ask_owners(client::Operation operation,
     const Nanoseconds left_ns = deadline - clock_->local_ns();
     if (left_ns / 2 < patience_ns) patience_ns = left_ns;  // the last try is no short one
     operation.patience_ns = std::max(patience_ns, kMillisecond);
-    const Result<std::vector<Completion>> pages = ask_all(operation);
-    const bool may_pass =
-        !pages.ok() || (!pages->empty() && pages->back().reply.status == wire::Status::kMoving);
+    Result<std::vector<Completion>> pages = ask_all(operation);
+    const auto is_moving = [&pages] {
+      return pages.ok() && !pages->empty() && pages->back().reply.status == wire::Status::kMoving;
+    };
+    for (int left = kNewMapsMax; left > 0 && is_moving() && local_ns() < deadline; --left)
+      pages = ask_all(operation);
+    const bool may_pass = !pages.ok() || (is_moving() && local_ns() < deadline);
     if (may_pass && patience_ns < left_ns && patience_ns <= kNever / 2) continue;
     if (!pages.ok()) return pages.error();
     for (const Completion& page : pages.value()) {

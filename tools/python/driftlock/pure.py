@@ -1,6 +1,7 @@
 """The backend in pure Python: turns calls into operations of the core, and outcomes into results and exceptions."""
 
 import functools
+import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -25,6 +26,7 @@ from .wire import Mode, Op, Reply, Status
 from .work import patience_after
 
 _LEARN = 0.25
+_NEW_MAP_S = 0.05  # the time to fetch it
 _HOLDS_KNOWN = 4096
 
 
@@ -170,16 +172,22 @@ class PureBackend:
             except Refused as refused:
                 if refused.status != Status.MOVING:
                     raise
+                time.sleep(_NEW_MAP_S)
             left_ns, patience_ns = left_ns - patience_ns, 2 * patience_ns
         return list(self._ask_owners(op, claims, left_ns))
 
     def _ask_owners(self, op: Op, claims: tuple[Claim, ...], patience_ns: int) -> Iterator[bytes]:
-        for node in self._driver.core.router.map.serving:
+        """If owners answer by different maps, a slot may have moved to one that was asked before."""
+        slot_map = self._driver.core.router.map
+        for node in slot_map.serving:
             start = None
             while start != 0:
                 operation = Operation(op, claims, argument=start or 0, node=node)
                 self._start(operation, patience_ns=patience_ns).wait()
-                start = protocol.HeldReply.unpack(self._check(operation, op.name.lower()).pack()).next_page
+                reply = self._check(operation, op.name.lower())
+                if slot_map.version not in (0, reply.map_version):
+                    raise Refused(op.name.lower(), Status.MOVING)
+                start = protocol.HeldReply.unpack(reply.pack()).next_page
                 yield operation.more
 
     def _claim(self, key: bytes, mode: Mode = Mode.EXCLUSIVE, permits: int = 0, permits_max: int = 0) -> Claim:
