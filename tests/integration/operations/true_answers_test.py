@@ -213,5 +213,25 @@ def case_cluster(service: Service) -> None:
     run(service, [move, fail])
 
 
+def case_python_lists_while_slots_move(service: Service) -> None:
+    def move():
+        for order in ["drain", "undrain"] * 3:
+            service.ask(3, "cluster", order, "3")
+        service.settled()
+
+    service.start_etcd()
+    service.three_nodes(**SETTINGS)
+    holder, lister = service.client(patience=30), service.client(patience=30, pure_python=True)
+    held = {f"job/{number}": holder.lock(f"job/{number}", wait=60) for number in range(100)}
+    mover = threading.Thread(target=move)
+    mover.start()
+    while mover.is_alive():
+        with contextlib.suppress(driftlock.NodeSilent, driftlock.Refused):
+            assert {lock.name for lock in lister.list_locks("job/")} == held.keys()
+    until("a whole list", lambda: {lock.name for lock in lister.list_locks("job/")} == held.keys())
+    for lock in held.values():
+        lock.release()
+
+
 if __name__ == "__main__":
     run_cases(globals())
